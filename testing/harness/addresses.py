@@ -1,4 +1,4 @@
-"""Addresses in the form `host:port`."""
+"""Helpers for `host:port` addresses."""
 
 import secrets
 import socket
@@ -6,13 +6,14 @@ from contextlib import suppress
 
 from .clock import Broken
 
-# Below the ports that the kernel hands out, so that nobody takes one while its program is stopped.
+# These are below the ephemeral range, so an outgoing connection can't take a server's port while
+# the server restarts.
 FIXED_PORTS = range(20_000, 30_000)
 PORT_ATTEMPTS = 100
 
 
 def free_address(host: str) -> str:
-    """A `host:port` that is free for TCP and UDP."""
+    """Returns a `host:port` address that is free for both TCP and UDP."""
     for _ in range(PORT_ATTEMPTS):
         port = secrets.choice(FIXED_PORTS)
         with (

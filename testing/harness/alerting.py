@@ -1,7 +1,7 @@
-"""Receivers with state: the real Alertmanager, and models of PagerDuty and Opsgenie for each team.
+"""Stateful alert receivers: a real Alertmanager, and per-team mocks of PagerDuty and Opsgenie.
 
-The models follow the services' documentation. They treat every open alert as acknowledged: a trigger with its key
-notifies nobody and changes no severity. A note for an alert that is not open is lost.
+The mocks follow the services' documentation, and treat every open alert as acknowledged: triggering
+it again neither notifies anyone nor changes its severity. Notes are discarded.
 """
 
 import json
@@ -22,7 +22,7 @@ from .limits import START_DEADLINE
 
 TEAMS = ("red", "blue")
 SERVICES = ("pagerduty", "opsgenie", "alertmanager")
-ALERTMANAGER_POLL = 0.5
+ALERTMANAGER_POLL_INTERVAL = 0.5
 
 
 @dataclass
@@ -37,7 +37,7 @@ class Alert:
 
     @property
     def incident(self) -> str:
-        """The incident ID, with which every key starts."""
+        """The incident ID, which is the prefix of the key."""
         return "-".join(self.key.split("-")[:5])
 
 
@@ -47,27 +47,29 @@ def channels_of(team: str) -> list[str]:
 
 class Alerting:
     def __init__(self, installation: Installation) -> None:
-        """Starts the receivers and creates their channels. Only monitors that name them use them."""
+        """Starts the receivers, and creates a non-default channel for each."""
         self.alerts: list[Alert] = []
         self.address = installation.servers.listen(installation.host, self.handle)
-        self.manager = Api(free_address(installation.host))
+        self.alertmanager = Api(free_address(installation.host))
         folder = installation.folder
-        file = folder / "alertmanager.yml"
-        file.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
+        config_file = folder / "alertmanager.yml"
+        config_file.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
         options = [
-            f"--config.file={file}",
+            f"--config.file={config_file}",
             f"--storage.path={folder}/alertmanager",
             "--cluster.listen-address=",
         ]
-        options += [f"--web.listen-address={self.manager.address}", "--log.level=error"]
+        options += [f"--web.listen-address={self.alertmanager.address}", "--log.level=error"]
         self.process = installation.spawn(["prometheus-alertmanager", *options], "alertmanager.log")
-        wait_for("Alertmanager", lambda: self.manager.accepts("/-/ready"), START_DEADLINE)
+        wait_for("Alertmanager", lambda: self.alertmanager.accepts("/-/ready"), START_DEADLINE)
+
         threading.Thread(target=self.watch_alertmanager, daemon=True).start()
-        configs = {"alertmanager": {"url": f"http://{self.manager.address}"}}
+        configs = {"alertmanager": {"url": f"http://{self.alertmanager.address}"}}
         for team in TEAMS:
             url = f"http://{self.address}/{team}"
             configs[f"pagerduty-{team}"] = {"url": url, "routing_key": "k" * 32}
             configs[f"opsgenie-{team}"] = {"url": url, "api_key": "k" * 32}
+
         for name, config in configs.items():
             channel = {"name": name, "kind": name.split("-")[0], "config": config, "default": False}
             installation.api.create("channels", channel)
@@ -76,27 +78,27 @@ class Alerting:
         return [alert for alert in list(self.alerts) if alert.closed_at == inf]
 
     def trigger(self, key: tuple[str, str, str], is_critical: bool) -> None:
-        if key not in {(one.service, one.team, one.key) for one in self.open_alerts()}:
+        if key not in {(alert.service, alert.team, alert.key) for alert in self.open_alerts()}:
             self.alerts.append(Alert(*key, is_critical, time.time()))
 
     def resolve(self, key: tuple[str, str, str]) -> None:
-        for one in self.open_alerts():
-            if (one.service, one.team, one.key) == key:
-                one.closed_at = time.time()
+        for alert in self.open_alerts():
+            if (alert.service, alert.team, alert.key) == key:
+                alert.closed_at = time.time()
 
     async def handle(self, headers: Mapping[str, str], body: bytes) -> int:
         team, *path = headers[PATH].split("?")[0].strip("/").split("/")
-        sent = json.loads(body)
-        match path, sent.get("event_action"):
+        event = json.loads(body)
+        match path, event.get("event_action"):
             case ["v2", "enqueue"], "trigger":
                 self.trigger(
-                    ("pagerduty", team, sent["dedup_key"]),
-                    sent["payload"]["severity"] == "critical",
+                    ("pagerduty", team, event["dedup_key"]),
+                    event["payload"]["severity"] == "critical",
                 )
             case ["v2", "enqueue"], "resolve":
-                self.resolve(("pagerduty", team, sent["dedup_key"]))
+                self.resolve(("pagerduty", team, event["dedup_key"]))
             case ["v2", "alerts"], None:
-                self.trigger(("opsgenie", team, sent["alias"]), sent["priority"] == "P1")
+                self.trigger(("opsgenie", team, event["alias"]), event["priority"] == "P1")
             case ["v2", "alerts", alias, "close"], None:
                 self.resolve(("opsgenie", team, alias))
             case ["v2", "alerts", _, "notes" | "priority"], None:
@@ -106,12 +108,16 @@ class Alerting:
         return 202
 
     def watch_alertmanager(self) -> None:
-        while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL):
+        while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL_INTERVAL):
             with suppress(OSError, HTTPException, Broken):
-                labels = [alert["labels"] for alert in self.manager.call("GET", "/api/v2/alerts")]
+                label_sets = [
+                    alert["labels"] for alert in self.alertmanager.call("GET", "/api/v2/alerts")
+                ]
                 firing = {
-                    ("alertmanager", one.get("owner", ""), one["incident"]): one["severity"]
-                    for one in labels
+                    ("alertmanager", labels.get("owner", ""), labels["incident"]): labels[
+                        "severity"
+                    ]
+                    for labels in label_sets
                 }
                 for alert in self.open_alerts():
                     key = (alert.service, alert.team, alert.key)

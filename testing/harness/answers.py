@@ -1,4 +1,4 @@
-"""What the product says, read from its JSON."""
+"""Typed views of API responses and webhook payloads."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,7 +12,10 @@ STATES: tuple[State, ...] = ("up", "degraded", "down", "unknown", "maintenance")
 
 
 def outage_span(fields: Any) -> Span:
-    """The outage of an incident or a notification. Older programs have no `recovered_at`."""
+    """Returns the outage period of an incident or notification.
+
+    Older releases don't send `recovered_at`.
+    """
     end = fields.get("recovered_at") or fields.get("resolved_at")
     return Span(from_text(fields["started_at"]), from_text(end) if end else inf)
 
@@ -29,7 +32,7 @@ class History:
 
     def text(self, origin: float) -> str:
         seconds = ", ".join(
-            f"{state} {figure:.1f}" for state, figure in self.seconds.items() if figure
+            f"{state} {duration:.1f}" for state, duration in self.seconds.items() if duration
         )
         return f"{self.span.text(origin)}: {seconds or 'nothing'}"
 
@@ -79,10 +82,10 @@ class Notification:
     span: Span
     opening_included: bool
     group: str | None
-    # The names of the group's monitors that it reports.
+    # The names of the grouped monitors that this notification reports on.
     members: frozenset[str]
     summary: str
-    # It says that the failure is over. Older programs say that only in the summary.
+    # Whether this is a recovery notification. Older releases only indicate that in the summary.
     is_all_clear: bool
 
     @staticmethod
@@ -99,7 +102,9 @@ class Notification:
             opening_included=bool(data.get("opening_included")),
             group=group.get("id"),
             members=frozenset(
-                one["name"] for one in group.get("details", ()) if not one.get("is_context")
+                member["name"]
+                for member in group.get("details", ())
+                if not member.get("is_context")
             ),
             summary=data["summary"],
             is_all_clear=data["end"]["kind"] == "recovered"
@@ -111,7 +116,10 @@ class Notification:
         remarks = (" with its opening" if self.opening_included else "") + (
             " of a group" if self.group else ""
         )
-        return f"at {self.arrived_at - origin:.1f} {self.type}{remarks}, {self.span.text(origin)}: {self.summary}"
+        return (
+            f"at {self.arrived_at - origin:.1f} {self.type}{remarks}, "
+            f"{self.span.text(origin)}: {self.summary}"
+        )
 
 
 @dataclass(frozen=True)
@@ -129,16 +137,16 @@ class Page:
     @staticmethod
     def parse(body: Any) -> "Page":
         parts = {
-            one["name"]: Part(one["state"], one["uptime"])
+            part["name"]: Part(part["state"], part["uptime"])
             for group in body["groups"]
-            for one in group["parts"]
+            for part in group["parts"]
         }
         return Page(from_text(body["at"]), body["headline"], parts)
 
 
 @dataclass(frozen=True)
 class PageView:
-    """A monitor's part of a status page, beside its history up to the time of that page."""
+    """A monitor's status page component, and its history up to when the page was generated."""
 
     page: Page
     part: Part
@@ -150,32 +158,36 @@ class ReportedMonitor:
     time: History
     is_deleted: bool
     outages: list[Span]
-    # Of the objective whose title is the monitor's id.
+    # The error budget used by the monitor's SLO. Tests use the monitor ID as the SLO's title.
     bad_seconds: float | None
 
     @staticmethod
     def parse(row: Any, report: Any, span: Span) -> "ReportedMonitor":
         outages = [
             Span(
-                from_text(one["started_at"]), from_text(one["ended_at"]) if one["ended_at"] else inf
+                from_text(outage["started_at"]),
+                from_text(outage["ended_at"]) if outage["ended_at"] else inf,
             )
-            for one in report["outages"]
-            if one["monitor"] == row["name"]
+            for outage in report["outages"]
+            if outage["monitor"] == row["name"]
         ]
-        bad = next(
+        bad_seconds = next(
             (
-                one["budget"]["bad_seconds"]
-                for one in report["objectives"]
-                if one["title"] == row["id"]
+                objective["budget"]["bad_seconds"]
+                for objective in report["objectives"]
+                if objective["title"] == row["id"]
             ),
             None,
         )
         return ReportedMonitor(
-            History.parse(row["figures"]["time"], span), bool(row["deleted_at"]), outages, bad
+            History.parse(row["figures"]["time"], span),
+            bool(row["deleted_at"]),
+            outages,
+            bad_seconds,
         )
 
     def text(self, origin: float) -> str:
-        outages = ", ".join(one.text(origin) for one in self.outages)
+        outages = ", ".join(outage.text(origin) for outage in self.outages)
         return (
             f"{self.time.text(origin)}; outages: {outages or 'none'}; bad time: {self.bad_seconds}"
         )
@@ -183,21 +195,21 @@ class ReportedMonitor:
 
 @dataclass(frozen=True)
 class Answers:
-    """What each place says about one monitor in one round."""
+    """Everything that HyperVerge reports about one monitor in one timeline round."""
 
-    # One for each section of the round. A deleted monitor has none.
+    # One entry per section of the round. Empty if the monitor was deleted.
     history: list[History]
     incidents: list[Incident]
-    # Its own, and those of the groups of its incidents.
+    # Notifications for the monitor, and for any group that contains one of its incidents.
     notifications: list[Notification]
-    # Those of its groups that still have an open incident.
+    # The IDs of the monitor's incident groups that still contain an open incident.
     open_groups: set[str]
-    # The timelines of the incidents with the verdict `down` that have no notification, by id.
+    # Timeline entries by incident ID, for `down` incidents that sent no notification.
     timelines: Mapping[str, list[str]]
-    # Only while the round's monitors run.
+    # `None` once the round's monitors have stopped running.
     page: PageView | None
     report: ReportedMonitor | None
-    # The present status of its objective.
+    # The current status of the monitor's SLO.
     objective: str | None
-    # Its row in the mailed report. `None` until that has arrived.
+    # The monitor's row in the emailed report, or `None` until the email arrives.
     mailed: History | None

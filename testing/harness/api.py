@@ -1,4 +1,4 @@
-"""A client of the REST API."""
+"""A client for the REST API."""
 
 import json
 from collections.abc import Mapping
@@ -29,8 +29,8 @@ class Api:
         connection = HTTPConnection(self.address, timeout=REQUEST_DEADLINE)
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
-            answer = connection.getresponse()
-            return answer.status, answer.read()
+            response = connection.getresponse()
+            return response.status, response.read()
         finally:
             connection.close()
 
@@ -41,16 +41,19 @@ class Api:
             return False
 
     def call(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
-        """The answer as JSON. A path without a leading slash is below `/api/v1`."""
+        """Sends a request that must succeed, and returns the parsed JSON response.
+
+        A path without a leading slash is relative to `/api/v1`.
+        """
         status, text = self.exchange(
             method, path if path.startswith("/") else f"/api/v1/{path}", body
         )
         if status >= 300:
-            raise Broken(f"{method} {path} {body or ''} answers {status}: {text.decode()}")
+            raise Broken(f"{method} {path} {body or ''} returned HTTP {status}: {text.decode()}")
         return json.loads(text) if text else None
 
     def metric(self, series: str) -> float:
-        """The value of a metric with its labels, or 0 before its first sample."""
+        """Returns the value of a series, given as `name{labels}`, or 0 if it has no sample yet."""
         lines = self.exchange("GET", "/metrics")[1].decode().splitlines()
         return next((float(line.split()[-1]) for line in lines if line.startswith(series)), 0.0)
 
@@ -66,12 +69,12 @@ class Api:
         return str(self.call("POST", collection, body)["id"])
 
     def items(self, collection: str, **filters: str) -> list[Any]:
-        found: list[Any] = []
+        items: list[Any] = []
         while True:
             page = self.call("GET", f"{collection}?{urlencode({'limit': 200, **filters})}")
-            found += page["items"]
+            items += page["items"]
             if not page.get("next_cursor"):
-                return found
+                return items
             filters["cursor"] = page["next_cursor"]
 
     def history(self, monitor: str, span: Span) -> History:
@@ -81,7 +84,7 @@ class Api:
         return History.parse(self.call("GET", f"history?{query}")["items"][0]["time"], span)
 
     def report(self, names: list[str], span: Span) -> dict[str, ReportedMonitor]:
-        """The monitors of a report, by id."""
+        """Requests an uptime report, and returns its rows by monitor ID."""
         query = urlencode(
             {"monitor": ",".join(names), "from": to_text(span.start), "to": to_text(span.end)}
         )
@@ -89,10 +92,10 @@ class Api:
         return {row["id"]: ReportedMonitor.parse(row, report, span) for row in report["monitors"]}
 
     def incidents(self, span: Span) -> list[Incident]:
-        found = self.items(
+        items = self.items(
             "incidents", subject="monitor", since=to_text(span.start), until=to_text(span.end)
         )
-        return sorted(map(Incident.parse, found), key=lambda incident: incident.span.start)
+        return sorted(map(Incident.parse, items), key=lambda incident: incident.span.start)
 
     def timeline(self, incident: str) -> list[str]:
         return [event["summary"] for event in self.items(f"incidents/{incident}/timeline")]

@@ -1,17 +1,17 @@
-"""Waiting, which ends at once when the run is interrupted, and the times of the API."""
+"""Interruptible waits, and conversions for the API's time formats."""
 
 import threading
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from .limits import POLL
+from .limits import POLL, WAIT_TIMEOUT
 
 INTERRUPTED = threading.Event()
 
 
 class Broken(Exception):
-    """The test cannot go on, for example because a program does not start."""
+    """The test cannot continue, for example because a process failed to start."""
 
 
 def sleep(seconds: float) -> None:
@@ -23,11 +23,14 @@ def sleep_until(at: float) -> None:
     sleep(at - time.time())
 
 
-def wait_for(what: str, condition: Callable[[], bool], seconds: float) -> None:
+def wait_for(
+    description: str, condition: Callable[[], object], seconds: float = WAIT_TIMEOUT
+) -> None:
+    """Polls until `condition` returns a truthy value, and raises an error on timeout."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > deadline:
-            raise Broken(f"waited {seconds:.0f} s for {what}")
+            raise Broken(f"timed out after {seconds:.0f} s waiting for {description}")
         sleep(POLL)
 
 

@@ -1,4 +1,4 @@
-"""rotel, an independent OTLP collector. It passes the spans that it accepts on to the test."""
+"""Runs rotel, a third-party OTLP collector, and records the spans that it forwards."""
 
 import gzip
 import sysconfig
@@ -35,15 +35,17 @@ class Collector:
         self.bodies: list[bytes] = []
         address = free_address(installation.host)
         self.url = f"http://{address}"
+        receiver_address = installation.servers.listen(installation.host, self.receive)
         options = {
             "otlp-http-endpoint": address,
             "otlp-grpc-endpoint": f"{installation.host}:0",
             "exporter": "otlp",
-            "otlp-exporter-endpoint": f"http://{installation.servers.listen(installation.host, self.receive)}",
+            "otlp-exporter-endpoint": f"http://{receiver_address}",
             "otlp-exporter-protocol": "http",
             "otlp-exporter-compression": "gzip",
         }
-        # rotel is linked to libpython, which pyenv and conda install outside the loader's search path.
+        # rotel is linked to libpython, which pyenv and conda install outside the loader's search
+        # path.
         rotel = ["env", f"LD_LIBRARY_PATH={sysconfig.get_config_var('LIBDIR')}", str(ROTEL)]
         installation.spawn(
             [*rotel, "start", *(f"--{name}={value}" for name, value in options.items())],
@@ -56,15 +58,15 @@ class Collector:
         self.bodies.append(body)
         for group in ExportTraceServiceRequest.FromString(body).resource_spans:
             service = next(
-                one.value.string_value
-                for one in group.resource.attributes
-                if one.key == "service.name"
+                attribute.value.string_value
+                for attribute in group.resource.attributes
+                if attribute.key == "service.name"
             )
             for span in (span for scope in group.scope_spans for span in scope.spans):
                 ids = span.trace_id.hex(), span.span_id.hex(), span.parent_span_id.hex()
                 attributes = {
-                    one.key: one.value.string_value or one.value.int_value
-                    for one in span.attributes
+                    attribute.key: attribute.value.string_value or attribute.value.int_value
+                    for attribute in span.attributes
                 }
                 is_error = span.status.code == span.status.STATUS_CODE_ERROR
                 self.spans.append(Span(service, span.name, *ids, is_error, attributes))
@@ -84,7 +86,7 @@ class Collector:
         return matches()[0]
 
     def ancestry(self, span: Span) -> list[Span]:
-        """The way from the root of its trace to `span`."""
+        """Returns the chain of spans from the root of the trace down to `span`."""
         return (
             [*self.ancestry(self.find(trace=span.trace, id=span.parent)), span]
             if span.parent

@@ -13,7 +13,7 @@ def query(url: str, sql: str) -> str:
 
 @contextmanager
 def scratch_database(postgres: str) -> Iterator[str]:
-    """The URL of an empty database on this PostgreSQL server."""
+    """Creates an empty database on the server, yields its URL, and drops it afterwards."""
     name = f"harness_{secrets.token_hex(6)}"
     query(postgres, f"CREATE DATABASE {name}")
     try:

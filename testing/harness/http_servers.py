@@ -11,55 +11,67 @@ from .answers import Notification
 from .limits import REQUEST_DEADLINE, STALL
 from .spans import Span
 
-# Takes the headers and the body of a request, and returns the status of the answer.
+# Receives a request's headers and body, and returns the response status.
 Handler = Callable[[Mapping[str, str], bytes], Awaitable[int]]
-# The entry of the headers that holds the path.
+# The pseudo-header in which a handler receives the request path.
 PATH = ":path"
-TICK = 0.1
+STALL_CHECK_INTERVAL = 0.1
 
 
 class Servers:
     def __init__(self) -> None:
         self.stalls: list[Span] = []
         self.loop = asyncio.new_event_loop()
-        self.loop.call_soon(self.tick, time.time())
+        self.loop.call_soon(self.detect_stall, time.time())
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
     def stop(self) -> None:
-        self.loop.call_soon_threadsafe(self.loop.stop)
+        """Stops all servers once the requests in progress have finished. Doesn't block."""
 
-    def tick(self, previous: float) -> None:
+        async def drain() -> None:
+            if requests := asyncio.all_tasks() - {asyncio.current_task()}:
+                await asyncio.wait(requests, timeout=REQUEST_DEADLINE)
+            self.loop.stop()
+
+        asyncio.run_coroutine_threadsafe(drain(), self.loop)
+
+    def detect_stall(self, previous: float) -> None:
         now = time.time()
-        if now - previous > STALL + TICK:
+        if now - previous > STALL + STALL_CHECK_INTERVAL:
             self.stalls.append(Span(previous, now))
-        self.loop.call_later(TICK, self.tick, now)
+        self.loop.call_later(STALL_CHECK_INTERVAL, self.detect_stall, now)
 
     def listen(self, host: str, handler: Handler, body: bytes = b"") -> str:
-        """Starts a server that lives as long as the test, and returns its `host:port`. Every answer has `body`."""
+        """Starts a server, and returns its `host:port`. Every response contains `body`."""
 
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with suppress(OSError, asyncio.IncompleteReadError):
-                first, *lines = (
+                request_line, *lines = (
                     (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
                 )
                 headers = {
                     name.lower(): value.strip()
                     for name, _, value in (line.partition(":") for line in lines)
                 }
-                headers[PATH] = first.split(" ")[1]
+                headers[PATH] = request_line.split(" ")[1]
                 status = await handler(
                     headers, await reader.readexactly(int(headers.get("content-length", 0)))
                 )
-                head = f"HTTP/1.1 {status} Status\r\nContent-Length: {len(body)}\r\nConnection: close\r\n\r\n"
+                head = (
+                    f"HTTP/1.1 {status} Status\r\n"
+                    f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
+                )
                 writer.write(head.encode() + body)
             writer.close()
 
-        starting = asyncio.run_coroutine_threadsafe(asyncio.start_server(serve, host, 0), self.loop)
-        return f"{host}:{starting.result(REQUEST_DEADLINE).sockets[0].getsockname()[1]}"
+        server_future = asyncio.run_coroutine_threadsafe(
+            asyncio.start_server(serve, host, 0), self.loop
+        )
+        return f"{host}:{server_future.result(REQUEST_DEADLINE).sockets[0].getsockname()[1]}"
 
 
-def receiver(notifications: dict[str, Notification]) -> Handler:
-    """Keeps each notification once, by its id, because delivery may repeat it."""
+def notification_recorder(notifications: dict[str, Notification]) -> Handler:
+    """Returns a webhook handler that records notifications by ID, ignoring redeliveries."""
 
     async def handle(headers: Mapping[str, str], body: bytes) -> int:
         notifications.setdefault(

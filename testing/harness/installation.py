@@ -20,12 +20,12 @@ from .answers import Notification
 from .api import Api
 from .clock import duration, wait_for
 from .database import scratch_database
-from .http_servers import Handler, Servers, receiver
+from .http_servers import Handler, Servers, notification_recorder
 from .limits import GROUP_WAIT, LIVENESS_GRACE, START_DEADLINE
 from .mailbox import Mailbox
 from .programs import Agent, Config, ControlPlane
 
-# Shorter than the defaults, so that a notification comes within seconds.
+# Shorter than the defaults, so that notifications arrive within seconds.
 SHORT_WAITS: Config = {
     "correlator.group_wait": duration(GROUP_WAIT),
     "liveness.grace": duration(LIVENESS_GRACE),
@@ -33,7 +33,10 @@ SHORT_WAITS: Config = {
 
 
 class Installation:
-    """`open` starts the control plane, and `close` ends every process. Logs and state are in `folder`."""
+    """Owns the processes of one installation, with their logs and state.
+
+    `open` starts the control plane, and `close` kills every process.
+    """
 
     def __init__(
         self,
@@ -43,19 +46,25 @@ class Installation:
         host: str | None = None,
         receive: Handler | None = None,
     ) -> None:
-        """With `receive`, the webhook passes its requests there instead of filling `notifications`."""
-        self.programs, self.folder = programs.resolve(), folder
-        self.cleanup, self.servers = ExitStack(), Servers()
+        """If `receive` is given, it handles webhook requests, and `notifications` stays empty."""
+        self.programs = programs.resolve()
+        self.folder = folder
+        self.cleanup = ExitStack()
+        self.servers = Servers()
         self.network = f"127.{100 + secrets.randbelow(150)}"
         self.host = host or f"{self.network}.0.1"
-        # Each target has a network of its own. Otherwise its incidents would be grouped with others.
+        # Each target gets its own /24 network, so that its incidents aren't grouped with those of
+        # other targets.
         self.target_hosts = cycle(f"{self.network}.{number}.1" for number in range(1, 256))
         self.notifications: dict[str, Notification] = {}
-        self.webhook = self.servers.listen(self.host, receive or receiver(self.notifications))
-        # The agents that must stay alive, usually by their region.
+        self.webhook = self.servers.listen(
+            self.host, receive or notification_recorder(self.notifications)
+        )
+        # The agents that `require_alive` checks, usually keyed by region.
         self.agents: dict[str, Agent] = {}
         self.agent_numbers = count()
-        # The timeline holds it during an edit and during an absence, so that no edit has an uncertain result.
+        # Timeline tests hold this lock during edits and while the control plane is stopped, so that
+        # a shutdown never interrupts an edit.
         self.present = threading.Lock()
         self.mailbox = Mailbox(self.servers, self.host)
         self.settings: Config = {
@@ -66,7 +75,8 @@ class Installation:
             **settings,
         }
         self.address = free_address(self.host)
-        self.api, self.control_plane = Api(self.address), self.new_control_plane(self.address)
+        self.api = Api(self.address)
+        self.control_plane = self.new_control_plane(self.address)
 
     def open(self) -> None:
         self.control_plane.start_and_wait()
@@ -85,14 +95,14 @@ class Installation:
         )
 
     def new_control_plane(self, address: str, settings: Config | None = None) -> ControlPlane:
-        """A replica with the same address for HTTP and QUIC. It does not run yet."""
-        own = {
+        """Configures a replica that serves HTTP and QUIC on `address`, without starting it."""
+        listeners = {
             "server.listen": address,
             "server.public_url": f"http://{address}",
             "link.listen": address,
         }
         config = self.folder / f"control-plane-{split(address)[1]}.toml"
-        merged = {**own, "link.advertise": [address], **self.settings, **(settings or {})}
+        merged = {**listeners, "link.advertise": [address], **self.settings, **(settings or {})}
         control_plane = ControlPlane(self.programs / "hyperverge-control-plane", config, merged)
         self.cleanup.callback(control_plane.stop, kill=True)
         return control_plane
@@ -104,13 +114,11 @@ class Installation:
         self.control_plane.start_and_wait()
 
     def new_agent(self, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
-        """It is not enrolled, and does not run yet."""
+        """Configures an agent, without enrolling or starting it."""
         number = next(self.agent_numbers)
-        state, listen = (
-            self.folder / f"agent-{number}",
-            free_address(f"{self.network}.0.{2 + number % 250}"),
-        )
-        usual = {
+        state = self.folder / f"agent-{number}"
+        listen = free_address(f"{self.network}.0.{2 + number % 250}")
+        defaults = {
             "state_dir": str(state),
             "server.listen": listen,
             "egress.allow": self.settings["egress.allow"],
@@ -118,17 +126,19 @@ class Installation:
         agent = Agent(
             self.programs / "hyperverge-agent",
             state.with_suffix(".toml"),
-            {**usual, **(settings or {})},
+            {**defaults, **(settings or {})},
             prefix,
         )
         self.cleanup.callback(agent.stop, kill=True)
         return agent
 
-    def token(self, region: str, **more: object) -> str:
-        return str(self.api.call("POST", "enrollment-tokens", {"region": region, **more})["token"])
+    def token(self, region: str, **fields: object) -> str:
+        return str(
+            self.api.call("POST", "enrollment-tokens", {"region": region, **fields})["token"]
+        )
 
     def enrol_agent(self, region: str, settings: Config | None = None) -> Agent:
-        """It does not run yet."""
+        """Configures and enrols an agent, without starting it."""
         agent = self.agents[region] = self.new_agent(settings)
         agent.enrol(self.token(region))
         return agent
@@ -152,13 +162,13 @@ class Installation:
         return agent
 
     def connect_agents(self, regions: Sequence[str]) -> None:
-        """Starts them all before it waits."""
+        """Starts one agent per region, then waits until all of them are online."""
         for region in regions:
             self.enrol_agent(region).start()
         wait_for("the agents to connect", self.agents_are_online, START_DEADLINE)
 
     def shown(self, agent: Agent) -> Any:
-        """What the API says about an agent."""
+        """Returns the agent's API resource."""
         return self.api.call("GET", f"agents/{agent.id}")
 
     def revoke(self, agent: Agent) -> None:
@@ -166,15 +176,15 @@ class Installation:
 
     def agents_are_online(self) -> bool:
         self.require_alive()
-        agents = [one for one in self.api.items("agents") if one["state"] == "enrolled"]
-        return all(one.get("last_heartbeat_at") and not one.get("lost_at") for one in agents)
+        agents = [agent for agent in self.api.items("agents") if agent["state"] == "enrolled"]
+        return all(agent.get("last_heartbeat_at") and not agent.get("lost_at") for agent in agents)
 
     def require_alive(self) -> None:
         for program in [self.control_plane, *self.agents.values()]:
             program.require_alive()
 
     def spawn(self, command: Sequence[str | Path], log: str) -> subprocess.Popen[bytes]:
-        """Starts another program, such as a proxy. `log` is the name of its log."""
+        """Starts a supporting process, such as a proxy, and writes its output to the file `log`."""
         with (self.folder / log).open("ab") as file:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
         self.cleanup.callback(self.cleanup.enter_context(process).kill)
@@ -185,7 +195,10 @@ class Installation:
 def new_installation(
     programs: Path, postgres: str | None = None, settings: Config = SHORT_WAITS
 ) -> Iterator[Installation]:
-    """An open installation in a temporary folder. It uses a scratch database on `postgres`, or else SQLite."""
+    """Yields a running installation in a temporary directory.
+
+    It uses a scratch database on the `postgres` server if one is given, and SQLite otherwise.
+    """
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
         database = (

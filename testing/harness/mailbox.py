@@ -1,4 +1,4 @@
-"""A mail server that keeps what it receives."""
+"""An SMTP server that records the emails it receives."""
 
 import asyncio
 from contextlib import suppress
@@ -9,14 +9,14 @@ from .http_servers import Servers
 from .limits import REQUEST_DEADLINE
 
 END_OF_DATA = b"\r\n.\r\n"
-LARGEST_MAIL = 2**24
+MAX_EMAIL_BYTES = 2**24
 
 
 class Mailbox:
     def __init__(self, servers: Servers, host: str) -> None:
         self.mails: list[EmailMessage] = []
-        starting = asyncio.start_server(self.serve, host, 0, limit=LARGEST_MAIL)
-        server = asyncio.run_coroutine_threadsafe(starting, servers.loop).result(REQUEST_DEADLINE)
+        startup = asyncio.start_server(self.serve, host, 0, limit=MAX_EMAIL_BYTES)
+        server = asyncio.run_coroutine_threadsafe(startup, servers.loop).result(REQUEST_DEADLINE)
         self.url = f"smtp://{host}:{server.sockets[0].getsockname()[1]}"
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -26,8 +26,8 @@ class Mailbox:
                 if line.upper().startswith(b"DATA"):
                     writer.write(b"354 go on\r\n")
                     data = (await reader.readuntil(END_OF_DATA)).replace(b"\r\n..", b"\r\n.")
-                    mail = message_from_bytes(data[:-3], policy=policy.default)
-                    assert isinstance(mail, EmailMessage)
-                    self.mails.append(mail)
+                    message = message_from_bytes(data[:-3], policy=policy.default)
+                    assert isinstance(message, EmailMessage)
+                    self.mails.append(message)
                 writer.write(b"250 ok\r\n")
         writer.close()

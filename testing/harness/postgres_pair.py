@@ -19,7 +19,8 @@ from .database import query
 from .limits import START_DEADLINE, STOP_DEADLINE
 
 WITH_POSTGRES = Path(__file__).parents[2] / "scripts" / "with-postgres"
-# A promoted server also waits for a standby, so every commit is on two servers. Only processes crash, which needs no fsync.
+# A promoted server also waits for a standby, so every commit is on two servers. fsync is
+# unnecessary, because the tests crash processes rather than the host.
 SETTINGS = (
     "synchronous_standby_names=*",
     "wal_keep_size=256MB",
@@ -28,7 +29,7 @@ SETTINGS = (
 )
 
 
-def url_of(*addresses: str) -> str:
+def connection_url(*addresses: str) -> str:
     return f"postgres://postgres@{','.join(addresses)}/postgres"
 
 
@@ -38,14 +39,15 @@ class PostgresPair:
         self.programs = Path(subprocess.check_output([WITH_POSTGRES, "--find"], text=True).strip())
         # PostgreSQL refuses to run as root.
         self.user = "postgres" if os.getuid() == 0 else None
-        self.primary, self.standby = free_address("127.0.0.1"), free_address("127.0.0.2")
-        self.url = f"{url_of(self.primary, self.standby)}?target_session_attrs=read-write"
+        self.primary = free_address("127.0.0.1")
+        self.standby = free_address("127.0.0.2")
+        self.url = f"{connection_url(self.primary, self.standby)}?target_session_attrs=read-write"
         self.servers: dict[str, subprocess.Popen[bytes]] = {}
 
     def open(self) -> None:
         if self.user:
             shutil.chown(self.folder, self.user)
-        self.create(
+        self.create_server(
             self.primary,
             "initdb",
             "--username=postgres",
@@ -60,46 +62,63 @@ class PostgresPair:
             self.crash(address)
 
     def fail_over(self, standby: str | None = None) -> None:
-        """Promotes the standby, and starts a new standby at `standby` or at the old primary's address."""
+        """Promotes the standby, and starts a new standby at `standby` or at the old primary's
+        address.
+        """
         self.crash(self.primary)
         self.primary, self.standby = self.standby, self.primary
-        if query(url_of(self.primary), "SELECT pg_promote()") != "t":
+        if query(connection_url(self.primary), "SELECT pg_promote()") != "t":
             raise Broken("the standby was not promoted")
         shutil.rmtree(self.folder / self.standby)
         self.standby = standby or self.standby
         self.add_standby()
 
     def crash(self, address: str) -> None:
-        """SIGQUIT ends the server and its children at once, without a checkpoint."""
+        """Stops the server and its children immediately, without a checkpoint."""
         server = self.servers.pop(address)
         server.send_signal(signal.SIGQUIT)
         server.wait(STOP_DEADLINE)
 
     def add_standby(self) -> None:
-        source, state = url_of(self.primary), "SELECT sync_state FROM pg_stat_replication"
-        self.create(
+        primary_url = connection_url(self.primary)
+        sync_state_query = "SELECT sync_state FROM pg_stat_replication"
+        self.create_server(
             self.standby,
             "pg_basebackup",
             "--write-recovery-conf",
             "--checkpoint=fast",
             "--dbname",
-            source,
+            primary_url,
         )
-        wait_for("a synchronous standby", lambda: query(source, state) == "sync", START_DEADLINE)
+        wait_for(
+            "a synchronous standby",
+            lambda: query(primary_url, sync_state_query) == "sync",
+            START_DEADLINE,
+        )
 
-    def create(self, address: str, program: str, *options: str) -> None:
-        """Lets the program fill a data folder, and starts a server on it."""
+    def create_server(self, address: str, program: str, *options: str) -> None:
+        """Initialises a data directory with `program`, and starts a server on it."""
         if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_DEADLINE) != 0:
             raise Broken(f"{program} failed: {(self.folder / 'log').read_text()[-1_000:]}")
         self.start(address)
 
     def start(self, address: str) -> None:
         host, _, port = address.partition(":")
-        place = ("-h", host, "-p", port)
+        address_options = ("-h", host, "-p", port)
         self.servers[address] = self.spawn(
-            "postgres", "-D", address, *place, "-k", "", *(f"--{one}" for one in SETTINGS)
+            "postgres",
+            "-D",
+            address,
+            *address_options,
+            "-k",
+            "",
+            *(f"--{setting}" for setting in SETTINGS),
         )
-        wait_for("PostgreSQL", lambda: self.spawn("pg_isready", *place).wait() == 0, START_DEADLINE)
+        wait_for(
+            "PostgreSQL",
+            lambda: self.spawn("pg_isready", *address_options).wait() == 0,
+            START_DEADLINE,
+        )
 
     def spawn(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":
         with (self.folder / "log").open("ab") as log:
@@ -126,7 +145,7 @@ def main() -> None:
     """
     with postgres_pair() as pair:
         while True:
-            print(f"{url_of(pair.primary)},{url_of(pair.standby)}", flush=True)
+            print(f"{connection_url(pair.primary)},{connection_url(pair.standby)}", flush=True)
             match sys.stdin.readline().strip():
                 case "":
                     return

@@ -1,4 +1,4 @@
-"""The control plane and the agent as processes."""
+"""Runs the control plane and the agent as child processes."""
 
 import json
 import os
@@ -12,31 +12,36 @@ from .api import Api
 from .clock import Broken, wait_for
 from .limits import START_DEADLINE, STOP_DEADLINE
 
-# Keys of a configuration file, such as `server.listen`, with their values.
+# Configuration values by dotted key, such as `server.listen`.
 Config = Mapping[str, object]
 
 
 def environment() -> dict[str, str]:
-    """Without the variables that would override a configuration file."""
+    """Returns the environment without the variables that would override a configuration file."""
     return {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
 
 
 class Program:
-    """A program with its configuration file and its log. `prefix` is a command that wraps it, such as `nsenter`."""
+    """A binary with its configuration file and log.
 
-    verb: str
+    `prefix` is a wrapper command, such as `nsenter`.
+    """
+
+    subcommand: str
 
     def __init__(
         self, path: Path, config: Path, settings: Config, prefix: Sequence[str] = ()
     ) -> None:
-        self.path, self.config, self.prefix = path, config, prefix
+        self.path = path
+        self.config = config
+        self.prefix = prefix
         self.log = config.with_suffix(".log")
         self.process: subprocess.Popen[bytes] | None = None
         self.settings: dict[str, object] = {}
         self.configure(settings)
 
     def configure(self, settings: Config) -> None:
-        """Adds or replaces settings. A running program reads them at its next start."""
+        """Adds or replaces settings in the configuration file, without reloading the process."""
         self.settings.update(settings)
         self.config.write_text(
             "".join(f"{key} = {json.dumps(value)}\n" for key, value in self.settings.items())
@@ -48,8 +53,9 @@ class Program:
     def call(
         self, *arguments: str | Path, seconds: float = START_DEADLINE
     ) -> subprocess.CompletedProcess[str]:
-        """Runs a command to its end, whatever its exit code."""
-        command, stdin = self.command(*arguments), subprocess.DEVNULL
+        """Runs a subcommand to completion, without checking its exit code."""
+        command = self.command(*arguments)
+        stdin = subprocess.DEVNULL
         return subprocess.run(
             command,
             stdin=stdin,
@@ -62,32 +68,38 @@ class Program:
 
     def run(self, *arguments: str | Path, code: int = 0, seconds: float = START_DEADLINE) -> str:
         """Runs a command that must exit with `code`, and returns all its output."""
-        done = self.call(*arguments, seconds=seconds)
-        if done.returncode != code:
+        result = self.call(*arguments, seconds=seconds)
+        if result.returncode != code:
             raise Broken(
-                f"{self.path.name} {arguments[0]} exits with {done.returncode}, not {code}: {done.stdout}{done.stderr}"
+                f"{self.path.name} {arguments[0]} exited with {result.returncode}, "
+                f"not {code}: {result.stdout}{result.stderr}"
             )
-        return done.stdout + done.stderr
+        return result.stdout + result.stderr
 
     def start(self, *options: str) -> None:
         with self.log.open("ab") as log:
-            command = self.command(self.verb, *options)
+            command = self.command(self.subcommand, *options)
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment()
             )
 
     def stop(self, kill: bool) -> int | None:
-        """Returns the exit code, if the program was started."""
+        """Stops the process and returns its exit code, or `None` if it isn't running."""
         if self.process is None:
             return None
-        self.process.kill() if kill else self.process.terminate()
-        code, self.process = self.process.wait(STOP_DEADLINE), None
+
+        if kill:
+            self.process.kill()
+        else:
+            self.process.terminate()
+        code = self.process.wait(STOP_DEADLINE)
+        self.process = None
         return code
 
     def shut_down(self) -> None:
         """Stops the program, which must exit with 0."""
         if (code := self.stop(kill=False)) != 0:
-            raise Broken(f"{self.path.name} exits with {code}: see {self.log}")
+            raise Broken(f"{self.path.name} exited with {code}: see {self.log}")
 
     @property
     def pid(self) -> int:
@@ -95,16 +107,20 @@ class Program:
         return self.process.pid
 
     def cpu_seconds(self) -> float:
-        """The time of all threads, from Linux's CPU clock of the process. The ticks of /proc are too coarse."""
+        """Returns the CPU time used by all threads.
+
+        This reads the process's CPU clock, because the tick counts in /proc are too coarse.
+        """
+        # This is how clock_getcpuclockid(3) encodes the clock ID on Linux.
         return time.clock_gettime(~self.pid << 3 | 2)
 
     def require_alive(self) -> None:
         if self.process is not None and self.process.poll() is not None:
-            raise Broken(f"{self.path.name} ended by itself: see {self.log}")
+            raise Broken(f"{self.path.name} exited unexpectedly: see {self.log}")
 
 
 class ControlPlane(Program):
-    verb = "serve"
+    subcommand = "serve"
 
     def is_ready(self) -> bool:
         self.require_alive()
@@ -116,7 +132,7 @@ class ControlPlane(Program):
 
 
 class Agent(Program):
-    verb = "run"
+    subcommand = "run"
 
     @property
     def state(self) -> Path:
@@ -127,6 +143,6 @@ class Agent(Program):
         self.id: str = json.loads((self.state / "enrollment.json").read_text())["agent_id"]
 
     def status(self) -> Any:
-        """What the running agent says about itself. It is empty while the agent does not answer."""
-        answer = self.call("status", "--json").stdout
-        return json.loads(answer) if answer.startswith("{") else {}
+        """Returns the output of `status --json`, or an empty dict if the agent doesn't respond."""
+        output = self.call("status", "--json").stdout
+        return json.loads(output) if output.startswith("{") else {}

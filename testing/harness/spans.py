@@ -1,4 +1,4 @@
-"""Spans of time, and tracks that give a state for each moment. Times are Unix seconds."""
+"""Time intervals, and a monitor's state over time. Times are Unix seconds."""
 
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Sequence
@@ -7,7 +7,7 @@ from itertools import pairwise
 from math import inf
 from typing import Literal
 
-# `none` is time that history does not count: before the first check, and while paused.
+# `none` marks time that is excluded from history: before the first check, and while paused.
 State = Literal["up", "degraded", "down", "unknown", "maintenance", "none"]
 
 
@@ -29,11 +29,11 @@ class Span:
     def overlap(self, other: "Span") -> float:
         return max(0.0, min(self.end, other.end) - max(self.start, other.start))
 
-    def widened(self, by: float) -> "Span":
-        return Span(self.start - by, self.end + by)
+    def widened(self, seconds: float) -> "Span":
+        return Span(self.start - seconds, self.end + seconds)
 
-    def shifted(self, by: float) -> "Span":
-        return Span(self.start + by, self.end + by)
+    def shifted(self, seconds: float) -> "Span":
+        return Span(self.start + seconds, self.end + seconds)
 
     def text(self, origin: float) -> str:
         return f"{self.start - origin:.1f} to {self.end - origin:.1f}"
@@ -41,16 +41,17 @@ class Span:
 
 @dataclass(frozen=True)
 class Bounds:
-    """The least and the most that a duration can be."""
+    """The lower and upper bounds of a duration, in seconds."""
 
     least: float
     most: float
 
-    def error(self, figure: float) -> float:
-        return max(0.0, self.least - figure, figure - self.most)
+    def error(self, value: float) -> float:
+        return max(0.0, self.least - value, value - self.most)
 
     def __str__(self) -> str:
-        least, most = f"{self.least:.1f}", f"{self.most:.1f}"
+        least = f"{self.least:.1f}"
+        most = f"{self.most:.1f}"
         return f"{least} s" if least == most else f"{least} to {most} s"
 
 
@@ -76,19 +77,23 @@ class Track:
         return [(span, self.at(span.start)) for span in split(within, self.times)]
 
     def spans(self, state: State, within: Span) -> list[Span]:
-        return [span for span, found in self.pieces(within) if found == state]
+        return [span for span, span_state in self.pieces(within) if span_state == state]
 
 
 def split(span: Span, times: Iterable[float]) -> list[Span]:
-    cuts = sorted({span.start, span.end, *filter(span.contains, times)})
-    return [Span(start, end) for start, end in pairwise(cuts)]
+    boundaries = sorted({span.start, span.end, *filter(span.contains, times)})
+    return [Span(start, end) for start, end in pairwise(boundaries)]
 
 
 def time_in(state: State, tracks: Sequence[Track], within: Span) -> Bounds:
-    """The time in which all tracks have the state, and the time in which any has it."""
+    """Returns bounds for the time spent in `state`.
+
+    The lower bound counts time when all tracks are in the state, and the upper bound counts time
+    when any track is.
+    """
     least = most = 0.0
     for span in split(within, (at for track in tracks for at in track.times)):
-        agree = [track.at(span.start) == state for track in tracks]
-        least += span.length * all(agree)
-        most += span.length * any(agree)
+        in_state = [track.at(span.start) == state for track in tracks]
+        least += span.length * all(in_state)
+        most += span.length * any(in_state)
     return Bounds(least, most)

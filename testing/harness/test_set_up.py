@@ -46,6 +46,7 @@ class SetUpTest(unittest.TestCase):
             for name in set(os.listdir(directory)) - set(os.listdir(self.bin)):
                 if not name.startswith(HIDDEN_PROGRAMS):
                     (self.bin / name).symlink_to(Path(directory, name))
+
         (self.bin / "python3").symlink_to(os.path.realpath(sys.executable))
         self.fake("id", "echo 1000")
         self.fake("apt-get", "exit 1")
@@ -64,6 +65,7 @@ class SetUpTest(unittest.TestCase):
             "--",
             *paths,
         ]
+
         for name in subprocess.check_output(command, cwd=REPO_ROOT, text=True).split("\0"):
             if (REPO_ROOT / name).is_file():
                 (self.checkout / name).parent.mkdir(parents=True, exist_ok=True)
@@ -128,7 +130,8 @@ class SetUpTest(unittest.TestCase):
             self.assertIn(expected, output)
         self.assertRegex(
             output,
-            "sudo scripts/install-packages make gcc libc6-dev curl ca-certificates python3 && curl .*rustup",
+            "sudo scripts/install-packages make gcc libc6-dev curl ca-certificates python3 && "
+            "curl .*rustup",
         )
         self.assertFalse((self.checkout / ".test").exists())
 
@@ -179,6 +182,7 @@ class SetUpTest(unittest.TestCase):
             "22.12.0": 0,
             "24.0.0": 0,
         }
+
         for version, status in statuses.items():
             with self.subTest(version):
                 self.fake("node", f"echo v{version}")
@@ -190,7 +194,10 @@ class SetUpTest(unittest.TestCase):
     def test_root_installs_all_packages_in_one_call(self) -> None:
         self.fake("id", "echo 0")
         self.hide("shellcheck", "wrk")
-        installer = f"#!/bin/sh\necho \"$*\" >>calls\ncd '{self.bin}' && ln -s true shellcheck && ln -s true wrk\n"
+        installer = (
+            f"#!/bin/sh\necho \"$*\" >>calls\ncd '{self.bin}' && "
+            "ln -s true shellcheck && ln -s true wrk\n"
+        )
         (self.checkout / "scripts/install-packages").write_text(installer)
 
         self.shell("scripts/set-up shellcheck rust wrk")

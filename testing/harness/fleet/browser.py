@@ -1,31 +1,28 @@
-"""Runs a script of testing/scenarios/console in Chromium."""
+"""Runs a browser script from testing/scenarios/console in Chromium."""
 
 import json
 import os
 from collections.abc import Mapping
-from pathlib import Path
 from subprocess import PIPE, Popen
 
 from harness.api import OWNER
 
-from .case import DEADLINE, FleetCase
-
-ROOT = Path(__file__).resolve().parents[3]
+from .case import REPO_ROOT, TIMEOUT, FleetCase
 
 
 class Browser:
-    """The script starts at once, so that it signs in while the case prepares its fault."""
+    """Starts the script immediately, so that it can sign in while the test sets up its scenario."""
 
     def __init__(self, case: FleetCase, script: str) -> None:
         environment = os.environ | {
-            "BASE": f"http://{case.site.address}",
+            "BASE": f"http://{case.installation.address}",
             "EMAIL": OWNER["email"],
             "PASSWORD": OWNER["password"],
-            "MODULES": str(ROOT / "control-plane/console"),
-            "PATH": f"{ROOT}/.test/node/bin:{os.environ['PATH']}",
+            "MODULES": str(REPO_ROOT / "control-plane/console"),
+            "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
         }
         self.case = case
-        command = ["node", str(ROOT / "testing/scenarios/console" / script)]
+        command = ["node", str(REPO_ROOT / "testing/scenarios/console" / script)]
         self.process = case.enterContext(
             Popen(command, stdin=PIPE, stdout=PIPE, env=environment, text=True)
         )
@@ -35,12 +32,12 @@ class Browser:
         """Waits for the script to print `ready`."""
         self.case.assertEqual(self.process.stdout and self.process.stdout.readline(), "ready\n")
 
-    def step(self, truth: Mapping[str, object]) -> None:
-        """Passes the script one line of what the pages must show, and waits until it has seen that."""
-        print(json.dumps(truth), file=self.process.stdin, flush=True)
+    def step(self, expected: Mapping[str, object]) -> None:
+        """Sends the script one expectation, and waits until the script has verified it."""
+        print(json.dumps(expected), file=self.process.stdin, flush=True)
         self.wait_until_ready()
 
-    def expect(self, truth: Mapping[str, object]) -> None:
-        """Passes the script what the pages must show, and waits for its verdict."""
-        print(self.process.communicate(json.dumps(truth), 6 * DEADLINE)[0], flush=True)
-        self.case.assertEqual(self.process.returncode, 0, "the console does not show it")
+    def expect(self, expected: Mapping[str, object]) -> None:
+        """Sends the script its final expectation, and asserts that the script succeeds."""
+        print(self.process.communicate(json.dumps(expected), 6 * TIMEOUT)[0], flush=True)
+        self.case.assertEqual(self.process.returncode, 0, "the browser script failed")

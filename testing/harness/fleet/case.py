@@ -1,4 +1,4 @@
-"""What each case begins with: an installation that does not run yet, and a target."""
+"""The base class for fleet tests."""
 
 import json
 import logging
@@ -14,24 +14,34 @@ from typing import Any
 from harness.clock import wait_for
 from harness.http_servers import PATH
 from harness.installation import Installation
+from harness.limits import WAIT_TIMEOUT
 from harness.programs import Config
 
-PROGRAMS = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"])
+BIN_DIR = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"])
+REPO_ROOT = Path(__file__).resolve().parents[3]
 IS_CAMPAIGN = "HYPERVERGE_TEST_CAMPAIGN" in os.environ
-SETTINGS = {"egress.allow": ["127.0.0.0/8", "10.0.0.0/8"], "correlator.group_wait": "1s"}
-DEADLINE = 90
+DEFAULT_SETTINGS = {"egress.allow": ["127.0.0.0/8", "10.0.0.0/8"], "correlator.group_wait": "1s"}
+TIMEOUT = WAIT_TIMEOUT
 LOG_TAIL_LINES = 25
 
 
-def within(what: str, condition: Callable[[], bool], goal: float) -> None:
-    """Waits for the condition. Only the campaign, on a quiet machine, holds it to the goal in seconds."""
+def wait_with_goal(description: str, condition: Callable[[], bool], goal_seconds: float) -> None:
+    """Waits for a condition, and prints how long it took.
+
+    Only campaigns enforce the goal, because CI runs on a busy machine.
+    """
     start = time.time()
-    wait_for(what, condition, goal if IS_CAMPAIGN else DEADLINE)
-    print(f"{what}: {time.time() - start:.1f} s (goal {goal} s)", flush=True)
+    wait_for(description, condition, goal_seconds if IS_CAMPAIGN else TIMEOUT)
+    print(f"{description}: {time.time() - start:.1f} s (goal {goal_seconds} s)", flush=True)
 
 
 class FleetCase(unittest.TestCase):
-    """`checks` holds monitor, region and slot of each request to the target. `notifications` keeps repeats too."""
+    """Provides an HTTP target and an installation, which `start_control_plane` starts.
+
+    The target records each request in `checks` as (monitor, region, slot), and returns HTTP 500 for
+    monitors whose names are in `failing`. `notifications` records every webhook payload, including
+    redeliveries.
+    """
 
     host = "127.0.0.1"
 
@@ -43,11 +53,15 @@ class FleetCase(unittest.TestCase):
         self.checks: list[tuple[str, ...]] = []
         self.notifications: list[Any] = []
         self.failing: set[str] = set()
-        self.site = Installation(PROGRAMS, self.folder, SETTINGS, self.host, self.receive)
-        self.addCleanup(self.site.servers.stop)
-        self.addCleanup(self.site.close)
-        self.api, self.plane = self.site.api, self.site.control_plane
-        self.target = self.site.servers.listen(self.host, self.answer)
+        self.installation = Installation(
+            BIN_DIR, self.folder, DEFAULT_SETTINGS, self.host, self.record_notification
+        )
+        self.addCleanup(self.installation.servers.stop)
+        self.addCleanup(self.installation.close)
+
+        self.api = self.installation.api
+        self.control_plane = self.installation.control_plane
+        self.target = self.installation.servers.listen(self.host, self.handle_request)
 
     def attach_logs(self) -> None:
         """Logs the tail of each process's log, which pytest shows if the test fails."""
@@ -56,54 +70,54 @@ class FleetCase(unittest.TestCase):
             tail = [line for line in lines if '"request"' not in line][-LOG_TAIL_LINES:]
             logging.getLogger(log.name).warning("\n%s", "\n".join(tail))
 
-    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
         monitor, region, slot = headers["x-hyperverge-check"].split("/")
         self.checks.append((monitor, region, slot))
         return 500 if monitor in self.failing else 200
 
-    async def receive(self, headers: Mapping[str, str], body: bytes) -> int:
+    async def record_notification(self, headers: Mapping[str, str], body: bytes) -> int:
         self.notifications.append(json.loads(body) if body else headers[PATH])
         return 200
 
-    def open(self, settings: Config | None = None) -> None:
-        self.plane.configure(settings or {})
-        self.site.open()
+    def start_control_plane(self, settings: Config | None = None) -> None:
+        self.control_plane.configure(settings or {})
+        self.installation.open()
 
-    def monitor(self, name: str, **more: object) -> str:
-        usual = {
+    def create_monitor(self, name: str, **fields: object) -> str:
+        defaults = {
             "name": name,
             "target": f"http://{self.target}/",
             "interval": "1s",
             "timeout": "1s",
         }
-        return self.api.create("monitors", usual | more)
+        return self.api.create("monitors", defaults | fields)
 
     def wait_for_notification(self, text: str) -> None:
         wait_for(
             f"a notification with {text!r}",
             lambda: text.lower() in json.dumps(self.notifications).lower(),
-            DEADLINE,
         )
 
     def results(self, monitor: str) -> list[Any]:
         return self.api.items(f"monitors/{monitor}/results")
 
-    def flows(self, monitor: str, goal: float, what: str) -> None:
-        """Waits for the result of a check that starts from now on."""
-        seen = len(self.checks)
+    def wait_for_new_result(self, monitor: str, goal_seconds: float, description: str) -> None:
+        """Waits until the API returns a result for a check that ran after this call."""
+        earlier_count = len(self.checks)
 
         def has_arrived() -> bool:
-            later = {slot for _, _, slot in self.checks[seen:]}
-            return any(str(result["slot"]) in later for result in self.results(monitor))
+            new_slots = {slot for _, _, slot in self.checks[earlier_count:]}
+            return any(str(result["slot"]) in new_slots for result in self.results(monitor))
 
-        within(what, has_arrived, goal)
+        wait_with_goal(description, has_arrived, goal_seconds)
 
     def assert_each_check_is_stored_once(self, monitor: str) -> None:
-        made = {slot for _, _, slot in list(self.checks) if slot.isdigit()}
+        checked_slots = {slot for _, _, slot in list(self.checks) if slot.isdigit()}
         wait_for(
             "all results",
-            lambda: made <= {str(one["slot"]) for one in self.results(monitor)},
-            DEADLINE,
+            lambda: checked_slots <= {str(result["slot"]) for result in self.results(monitor)},
         )
-        stored = Counter(one["slot"] for one in self.results(monitor) if not one.get("burst_id"))
-        self.assertEqual(set(stored.values()), {1})
+        results_per_slot = Counter(
+            result["slot"] for result in self.results(monitor) if not result.get("burst_id")
+        )
+        self.assertEqual(set(results_per_slot.values()), {1})

@@ -1,9 +1,8 @@
-"""A name server and an HTTPS server that can treat one client differently from the others."""
+"""DNS and HTTPS servers whose behaviour can be configured per client."""
 
 import socket
 import ssl
 import struct
-import subprocess
 import threading
 import time
 from collections.abc import Callable
@@ -11,67 +10,43 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from .certificates import create_certificate
+
 DOMAIN = "shop.test"
 DNS_PORT = 53
-DNS_HEADER = 12
+DNS_HEADER_BYTES = 12
 TYPE_A = 1
 
 
 @dataclass
-class Treatment:
-    """What one client gets. Delays are in seconds."""
+class ClientProfile:
+    """The DNS record, certificate and delays that one client receives. Delays are in seconds."""
 
     address: str
     certificate: ssl.SSLContext
     dns_delay: float = 0
     tls_delay: float = 0
-    answer_delay: float = 0
+    response_delay: float = 0
 
 
-class Authority:
+class CertificateAuthority:
     def __init__(self, folder: Path) -> None:
-        self.folder, self.pem = folder, folder / "authority.pem"
-        self.request("authority", 365)
-
-    def request(self, name: str, days: int, *more: str) -> None:
-        command = [
-            "openssl",
-            "req",
-            "-x509",
-            "-newkey",
-            "ec",
-            "-pkeyopt",
-            "ec_paramgen_curve:P-256",
-            "-nodes",
-            *more,
-        ]
-        files = [
-            "-keyout",
-            f"{name}.key",
-            "-out",
-            f"{name}.pem",
-            "-subj",
-            f"/CN={name}",
-            "-days",
-            str(days),
-        ]
-        subprocess.run([*command, *files], cwd=self.folder, check=True, capture_output=True)
+        self.folder = folder
+        self.certificate_path = folder / "authority.pem"
+        create_certificate(folder, "authority", days=365)
 
     def issue(self, name: str, days: int) -> ssl.SSLContext:
-        """A certificate for all hosts of the domain."""
-        extensions = [
-            "-addext",
-            f"subjectAltName=DNS:*.{DOMAIN}",
-            "-addext",
-            "basicConstraints=CA:FALSE",
-        ]
-        self.request(name, days, "-CA", "authority.pem", "-CAkey", "authority.key", *extensions)
+        """Issues a wildcard certificate for `DOMAIN`, and returns a server context that uses it."""
+        create_certificate(
+            self.folder, name, alt_name=f"DNS:*.{DOMAIN}", issuer="authority", days=days
+        )
+
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.folder / f"{name}.pem", self.folder / f"{name}.key")
         return context
 
 
-def in_background(work: Callable[[], None]) -> None:
+def run_in_background(work: Callable[[], None]) -> None:
     def run() -> None:
         with suppress(OSError):
             work()
@@ -79,53 +54,59 @@ def in_background(work: Callable[[], None]) -> None:
     threading.Thread(target=run, daemon=True).start()
 
 
-class Edge:
-    """`clients` holds the treatment of each source address. Port 53 needs a network namespace."""
+class EdgeServer:
+    """Serves DNS and HTTPS according to `clients`, which is keyed by source IP address.
+
+    Use the default DNS port only inside a network namespace.
+    """
 
     def __init__(self, stack: ExitStack, host: str, dns_port: int = DNS_PORT) -> None:
-        self.clients: dict[str, Treatment] = {}
-        self.web = stack.enter_context(socket.create_server((host, 0)))
-        self.port: int = self.web.getsockname()[1]
-        self.names = stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
-        self.names.bind((host, dns_port))
-        in_background(self.accept)
-        in_background(self.listen)
+        self.clients: dict[str, ClientProfile] = {}
+        self.https_socket = stack.enter_context(socket.create_server((host, 0)))
+        self.port: int = self.https_socket.getsockname()[1]
+        self.dns_socket = stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        self.dns_socket.bind((host, dns_port))
+        run_in_background(self.serve_https)
+        run_in_background(self.serve_dns)
 
-    def accept(self) -> None:
+    def serve_https(self) -> None:
         while True:
-            connection, (source, _) = self.web.accept()
+            connection, (source, _) = self.https_socket.accept()
             threading.Thread(
-                target=self.answer, args=(connection, self.clients[source]), daemon=True
+                target=self.handle_connection, args=(connection, self.clients[source]), daemon=True
             ).start()
 
-    def answer(self, connection: socket.socket, treatment: Treatment) -> None:
+    def handle_connection(self, connection: socket.socket, profile: ClientProfile) -> None:
         with suppress(OSError), connection:
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            time.sleep(treatment.tls_delay)
-            with treatment.certificate.wrap_socket(connection, server_side=True) as secure:
-                secure.recv(65536)
-                time.sleep(treatment.answer_delay)
-                secure.sendall(
+            time.sleep(profile.tls_delay)
+            with profile.certificate.wrap_socket(connection, server_side=True) as tls_socket:
+                tls_socket.recv(65536)
+                time.sleep(profile.response_delay)
+                tls_socket.sendall(
                     b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok"
                 )
 
-    def listen(self) -> None:
+    def serve_dns(self) -> None:
         while True:
-            question, source = self.names.recvfrom(512)
-            treatment = self.clients[source[0]]
+            query, source = self.dns_socket.recvfrom(512)
+            profile = self.clients[source[0]]
             threading.Timer(
-                treatment.dns_delay, self.reply, (record(question, treatment.address), source)
+                profile.dns_delay,
+                self.send_dns_response,
+                (build_dns_response(query, profile.address), source),
             ).start()
 
-    def reply(self, answer: bytes, source: tuple[str, int]) -> None:
+    def send_dns_response(self, response: bytes, source: tuple[str, int]) -> None:
         with suppress(OSError):
-            self.names.sendto(answer, source)
+            self.dns_socket.sendto(response, source)
 
 
-def record(question: bytes, address: str) -> bytes:
-    """Answers a question for an IPv4 address, and any other one without records (RFC 1035, 4.1)."""
-    name_end = question.index(b"\0", DNS_HEADER) + 1
-    is_for_address = int.from_bytes(question[name_end : name_end + 2]) == TYPE_A
-    header = question[:2] + struct.pack("!5H", 0x8580, 1, int(is_for_address), 0, 0)
-    answer = struct.pack("!3HIH", 0xC000 | DNS_HEADER, TYPE_A, 1, 0, 4) + socket.inet_aton(address)
-    return header + question[DNS_HEADER : name_end + 4] + (answer if is_for_address else b"")
+def build_dns_response(query: bytes, address: str) -> bytes:
+    """Responds to an A query with `address`, and to other queries with no records (RFC 1035)."""
+    name_end = query.index(b"\0", DNS_HEADER_BYTES) + 1
+    is_a_query = int.from_bytes(query[name_end : name_end + 2]) == TYPE_A
+    header = query[:2] + struct.pack("!5H", 0x8580, 1, int(is_a_query), 0, 0)
+    answer = struct.pack("!3HIH", 0xC000 | DNS_HEADER_BYTES, TYPE_A, 1, 0, 4)
+    answer += socket.inet_aton(address)
+    return header + query[DNS_HEADER_BYTES : name_end + 4] + (answer if is_a_query else b"")

@@ -1,6 +1,6 @@
-"""Draws resources as people write them in files."""
+"""Generates random resources, with the syntax variations that users write in files."""
 
-TEXTS = [
+TRICKY_STRINGS = [
     "plain",
     "${HOME}",
     "$${x}",
@@ -14,47 +14,47 @@ TEXTS = [
     "null",
     "${",
 ]
-LABELS = ["a", "1.10", "007", "true", "${X}", "*a", 3, False]
-# Nothing checks it, because these tests start no agent.
-ADDRESS = "127.0.0.1:9"
+LABEL_VALUES = ["a", "1.10", "007", "true", "${X}", "*a", 3, False]
+# This address is never contacted, because these tests start no agent.
+UNUSED_ADDRESS = "127.0.0.1:9"
 
 
-def some(draw, **fields):
-    return {name: value for name, value in fields.items() if draw.random() < 0.5}
+def random_subset(rng, **fields):
+    return {name: value for name, value in fields.items() if rng.random() < 0.5}
 
 
-def monitor(draw, name):
-    url, text = f"http://{ADDRESS}/{draw.randrange(9)}", draw.choice(TEXTS)
-    step = {"name": "one", "path": "/"} | some(draw, method="post", status=204)
+def random_monitor(rng, name):
+    url = f"http://{UNUSED_ADDRESS}/{rng.randrange(9)}"
+    text = rng.choice(TRICKY_STRINGS)
+    step = {"name": "one", "path": "/"} | random_subset(rng, method="post", status=204)
     choices = [
         {"url": url}
-        | some(
-            draw, http={"method": "post", "body": text, "redirects": "0"}, expect={"status": 204}
+        | random_subset(
+            rng, http={"method": "post", "body": text, "redirects": "0"}, expect={"status": 204}
         ),
-        {"target": url, "expect": {"body": text}} | some(draw, warn={"schema": {"const": text}}),
-        {"type": "TCP", "target": ADDRESS}
-        | some(draw, tcp={"steps": [{"expect": text}]}, invert="true"),
-        {"type": "tls", "target": ADDRESS}
-        | some(draw, warn={"certificate_days": "20%"}, tls={"min_version": 1.3}),
-        {"type": "flow", "target": f"http://{ADDRESS}", "flow": {"steps": [step]}},
+        {"target": url, "expect": {"body": text}}
+        | random_subset(rng, warn={"schema": {"const": text}}),
+        {"type": "TCP", "target": UNUSED_ADDRESS}
+        | random_subset(rng, tcp={"steps": [{"expect": text}]}, invert="true"),
+        {"type": "tls", "target": UNUSED_ADDRESS}
+        | random_subset(rng, warn={"certificate_days": "20%"}, tls={"min_version": 1.3}),
+        {"type": "flow", "target": f"http://{UNUSED_ADDRESS}", "flow": {"steps": [step]}},
     ]
-    policy = some(
-        draw, quorum=draw.choice(["ALL", 1]), failure_rate="off", fail_after=draw.choice([2, 3])
+    policy = random_subset(
+        rng, quorum=rng.choice(["ALL", 1]), failure_rate="off", fail_after=rng.choice([2, 3])
     )
-    shared = some(
-        draw,
-        interval=draw.choice([60, "1h 30m"]),
-        labels={"v": draw.choice(LABELS)},
+    shared = random_subset(
+        rng,
+        interval=rng.choice([60, "1h 30m"]),
+        labels={"v": rng.choice(LABEL_VALUES)},
         policy=policy,
         runbook=None,
     )
-    return (
-        {"kind": draw.choice(["Monitor", "monitor"]), "name": name} | draw.choice(choices) | shared
-    )
+    return {"kind": rng.choice(["Monitor", "monitor"]), "name": name} | rng.choice(choices) | shared
 
 
-def window(draw, name):
-    start, end = draw.choice(
+def random_window(rng, name):
+    start, end = rng.choice(
         [("2024-01-07T02:00:00Z", "2024-01-07T04:00:00Z"), ("2099-01-04 02:00", "2099-01-04 04:00")]
     )
     fields = {
@@ -64,36 +64,36 @@ def window(draw, name):
         "starts_at": start,
         "ends_at": end,
     }
-    return fields | some(draw, repeats={"on": "Sunday", "time_zone": "UTC"})
+    return fields | random_subset(rng, repeats={"on": "Sunday", "time_zone": "UTC"})
 
 
-def channel(draw, name):
+def random_channel(rng, name):
     fields = {
         "kind": "Channel",
         "name": name,
         "type": "Email",
         "config": {"to": "team@example.com"},
     }
-    return fields | some(
-        draw, default=False, remind_every="1 h", templates={"title": "${x} is down"}
+    return fields | random_subset(
+        rng, default=False, remind_every="1 h", templates={"title": "${x} is down"}
     )
 
 
-def resources(draw, prefix, monitors):
-    """Some of every kind. Their texts are escaped."""
+def random_resources(rng, prefix, monitors):
+    """Returns resources of every kind, with `${` escaped so that no variable is expanded."""
     names = [f"{prefix}-{number}" for number in range(monitors)]
-    part = {"name": "Part"} | some(draw, monitors=names[0], state="UP")
+    part = {"name": "Part"} | random_subset(rng, monitors=names[0], state="UP")
     page = {"kind": "status-page", "name": prefix, "title": "${Shop}"}
-    return escaped(
+    return escape_variables(
         [
-            *(monitor(draw, name) for name in names),
-            *(window(draw, f".{prefix}{sign}work") for sign in "/-_ "),
-            channel(draw, prefix),
+            *(random_monitor(rng, name) for name in names),
+            *(random_window(rng, f".{prefix}{separator}work") for separator in "/-_ "),
+            random_channel(rng, prefix),
             {"kind": "route", "name": prefix, "channels": prefix}
-            | some(draw, match={"labels": {"v": 3}, "severity": "Critical"}),
+            | random_subset(rng, match={"labels": {"v": 3}, "severity": "Critical"}),
             page
-            | some(
-                draw,
+            | random_subset(
+                rng,
                 published=True,
                 groups=[{"name": "Group", "parts": [part]}],
                 networks="2001:DB8::1/128",
@@ -102,9 +102,9 @@ def resources(draw, prefix, monitors):
     )
 
 
-def escaped(value):
+def escape_variables(value):
     if isinstance(value, dict):
-        return {name: escaped(inner) for name, inner in value.items()}
+        return {name: escape_variables(inner) for name, inner in value.items()}
     if isinstance(value, list):
-        return [escaped(item) for item in value]
+        return [escape_variables(item) for item in value]
     return value.replace("${", "$${") if isinstance(value, str) else value

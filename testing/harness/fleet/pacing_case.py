@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from harness.addresses import free_address, listens
 from harness.clock import wait_for
 
-from .case import DEADLINE
 from .shell import ShellCase
 
 REGIONS = ("eu", "us", "ap")
@@ -22,12 +21,12 @@ class Request:
 
 
 class PacingCase(ShellCase):
-    def start(self, burst: int = 30) -> None:
-        del self.plane.settings["correlator.group_wait"]
-        self.prepare()
-        self.address = free_address(self.host)
+    def start_servers(self, burst: int = 30) -> None:
+        del self.control_plane.settings["correlator.group_wait"]
+        self.start_with_cli()
+        self.nginx_address = free_address(self.host)
         self.start_nginx(burst)
-        secret = {"name": "key", "hosts": [f"http://{self.address}"], "value": "first-value"}
+        secret = {"name": "key", "hosts": [f"http://{self.nginx_address}"], "value": "first-value"}
         self.api.create("secrets", secret)
 
     def start_nginx(self, burst: int) -> None:
@@ -44,31 +43,34 @@ class PacingCase(ShellCase):
                 limit_req_zone $server_port zone=api:1m rate=10r/s;
                 limit_req_status 429;
                 server {{
-                    listen {self.address};
+                    listen {self.nginx_address};
                     if (-f {self.folder}/broken) {{ return 503; }}
                     location / {{ limit_req zone=api burst={burst} nodelay; proxy_pass http://{self.target}; }}
                 }}
             }}""")
-        self.nginx = self.site.spawn(["nginx", "-e", "stderr", "-c", str(config)], "nginx.log")
-        wait_for("nginx", lambda: listens(self.address), DEADLINE)
+
+        self.nginx = self.installation.spawn(
+            ["nginx", "-e", "stderr", "-c", str(config)], "nginx.log"
+        )
+        wait_for("nginx", lambda: listens(self.nginx_address))
 
     def import_monitors(self, count: int, **fields: object) -> None:
         self.apply_monitors(count, **fields)
         self.wait_for_checks(0)
-        wait_for("the monitors to be up", lambda: self.verdicts() == {"up"}, DEADLINE)
+        wait_for("the monitors to be up", lambda: self.verdicts() == {"up"})
 
     def apply_monitors(self, count: int, **fields: object) -> None:
         shared = {"kind": "Monitor", "http": {"auth": {"bearer": "{{secret.key}}"}}, **fields}
         resources = [
-            {**shared, "name": f"api-{n}", "target": f"http://{self.address}/{n}"}
+            {**shared, "name": f"api-{n}", "target": f"http://{self.nginx_address}/{n}"}
             for n in range(count)
         ]
         self.api.call("POST", "apply", {"source": "api", "resources": resources})
-        self.ids = [monitor["id"] for monitor in self.api.items("monitors")]
-        self.assertEqual(len(self.ids), count)
+        self.monitor_ids = [monitor["id"] for monitor in self.api.items("monitors")]
+        self.assertEqual(len(self.monitor_ids), count)
 
     def edit_all(self, **change: object) -> None:
-        self.api.call("PATCH", "monitors", {"select": {"ids": self.ids}, "change": change})
+        self.api.call("PATCH", "monitors", {"select": {"ids": self.monitor_ids}, "change": change})
 
     def verdicts(self) -> set[str]:
         return {monitor["state"]["verdict"] for monitor in self.api.items("monitors")}
@@ -87,21 +89,22 @@ class PacingCase(ShellCase):
 
         def is_complete() -> bool:
             checked = {(request.monitor, request.region) for request in self.requests(start)}
-            return len(checked) >= len(self.ids) * len(self.site.agents)
+            return len(checked) >= len(self.monitor_ids) * len(self.installation.agents)
 
-        wait_for("a check of each monitor", is_complete, DEADLINE)
+        wait_for("a check of each monitor", is_complete)
 
-    def peak(self, seconds: float, since: float = 0) -> int:
+    def peak_request_count(self, seconds: float, since: float = 0) -> int:
         """Returns the most requests that arrived within `seconds`."""
         times = [request.at for request in self.requests(since)]
         return max(sum(start <= at < start + seconds for at in times) for start in times)
 
-    def assert_undisturbed(self, step: str) -> None:
+    def assert_no_errors_or_alerts(self, step: str) -> None:
         self.assertEqual(
             [request for request in self.requests() if request.status != 200], [], step
         )
         self.assertEqual(self.notifications, [], step)
         print(
-            f"{step}: {len(self.requests())} requests so far, at most {self.peak(1)} in a second",
+            f"{step}: {len(self.requests())} requests so far, "
+            f"at most {self.peak_request_count(1)} in a second",
             flush=True,
         )

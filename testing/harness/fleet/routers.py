@@ -1,11 +1,11 @@
 """Routers in network namespaces, between an agent and the namespace of the test.
 
-The test runs in an empty network namespace (`unshare --user --map-root-user --net`), and listens on `HOST`:
+Mark the test with `namespace`, and listen on `HOST`:
 
     open_host()
-    chain = Chain(self.enterContext(ExitStack()), 1)
-    self.site.connect_agent("far", prefix=chain.agent.prefix)
-    chain.routers[2].drop(port)    # chain.routers[1].address is then the last that answers
+    chain = RouterChain(self.enterContext(ExitStack()), 1)
+    self.installation.connect_agent("far", prefix=chain.agent.prefix)
+    chain.routers[2].drop(port)    # chain.routers[1].address is now the last responding hop
 """
 
 import os
@@ -15,8 +15,8 @@ from ipaddress import ip_address
 
 from harness.clock import wait_for
 
-HOST, HOST_V6 = "10.8.0.1", "fd08::1"
-DEADLINE = 30
+HOST = "10.8.0.1"
+HOST_V6 = "fd08::1"
 
 
 def ip(*commands: str, prefix: tuple[str, ...] = (), family: str = "-4") -> None:
@@ -34,93 +34,104 @@ def require_empty_namespace() -> None:
 
 
 def open_host() -> None:
-    """Gives the namespace of the test the addresses that every chain leads to."""
+    """Adds `HOST` and `HOST_V6` to the loopback interface of the test's namespace."""
     require_empty_namespace()
     ip("link set lo up", f"address replace {HOST}/32 dev lo")
     ip(f"address replace {HOST_V6}/128 dev lo", family="-6")
 
 
 class Namespace:
-    """A network namespace that lives as long as `stack`. A command runs in it with `prefix`."""
+    """A network namespace that exists until `stack` closes.
+
+    Prepend `prefix` to a command to run it inside the namespace.
+    """
 
     def __init__(self, stack: ExitStack) -> None:
         self.pid = stack.enter_context(
             subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
         ).pid
         path = f"/proc/{self.pid}/ns/net"
-        wait_for(
-            "a namespace", lambda: os.readlink(path) != os.readlink("/proc/self/ns/net"), DEADLINE
-        )
+        wait_for("a namespace", lambda: os.readlink(path) != os.readlink("/proc/self/ns/net"))
         self.prefix = ("nsenter", f"--net={path}")
         ip("link set lo up", prefix=self.prefix)
 
 
 class Router(Namespace):
-    """`address` and `address_v6` face the agent, so a trace shows them."""
+    """A router. `address` and `address_v6` are on the agent's side, so traceroutes show them."""
 
     def __init__(self, stack: ExitStack, address: str, address_v6: str) -> None:
         super().__init__(stack)
-        self.address, self.address_v6 = address, str(ip_address(address_v6))
+        self.address = address
+        self.address_v6 = str(ip_address(address_v6))
         # Without duplicate address detection, IPv6 works at once.
-        script = "cd /proc/sys/net; echo 1 >ipv4/ip_forward; cd ipv6/conf; echo 1 >all/forwarding; echo 0 >default/accept_dad"
+        script = (
+            "cd /proc/sys/net; echo 1 >ipv4/ip_forward; cd ipv6/conf; "
+            "echo 1 >all/forwarding; echo 0 >default/accept_dad"
+        )
         subprocess.run([*self.prefix, "sh", "-ec", script], check=True)
 
-    def rule(self, rule: str) -> None:
+    def apply_rule(self, rule: str) -> None:
         for family in ("-4", "-6"):
             ip(f"rule {rule}", prefix=self.prefix, family=family)
 
     def drop(self, port: int) -> None:
-        """Discards TCP to the port before it looks at the time to live, so it does not answer such a trace."""
-        self.rule(f"add priority {port % 30_000 + 1} ipproto tcp dport {port} blackhole")
+        """Drops TCP packets to `port` before checking the TTL, so traceroutes miss this router."""
+        self.apply_rule(f"add priority {port % 30_000 + 1} ipproto tcp dport {port} blackhole")
 
     def reject(self, port: int) -> None:
-        """Answers TCP to the port with "administratively prohibited"."""
-        self.rule(f"add priority {port % 30_000 + 1} ipproto tcp dport {port} prohibit")
+        """Rejects TCP packets to `port` with ICMP "administratively prohibited"."""
+        self.apply_rule(f"add priority {port % 30_000 + 1} ipproto tcp dport {port} prohibit")
 
     def restore(self, port: int) -> None:
-        self.rule(f"delete priority {port % 30_000 + 1}")
+        self.apply_rule(f"delete priority {port % 30_000 + 1}")
 
-    def mute(self) -> None:
-        """Forwards everything, and sends no ICMP over IPv4."""
+    def disable_icmp(self) -> None:
+        """Stops sending ICMPv4 messages, but keeps forwarding packets."""
         ip("rule add iif lo ipproto icmp blackhole", prefix=self.prefix)
 
 
-class Chain:
-    """An agent's namespace, and routers from it to the host. Each chain needs its own `number`, from 1 to 99."""
+class RouterChain:
+    """An agent's namespace, connected to the host through a series of routers.
+
+    Each chain needs a unique `number` from 1 to 99.
+    """
 
     def __init__(self, stack: ExitStack, number: int, length: int = 3) -> None:
-        v4, v6 = f"10.{100 + number}.{{}}.{{}}", f"fd08:{number}:{{}}::{{}}"
+        v4_template = f"10.{100 + number}.{{}}.{{}}"
+        v6_template = f"fd08:{number}:{{}}::{{}}"
         self.agent = Namespace(stack)
         self.routers = [
-            Router(stack, v4.format(link, 1), v6.format(link, 1)) for link in range(length)
+            Router(stack, v4_template.format(link, 1), v6_template.format(link, 1))
+            for link in range(length)
         ]
-        for link, near in enumerate([self.agent, *self.routers]):
-            pid, far = (
+        for link, namespace in enumerate([self.agent, *self.routers]):
+            pid, next_hop_prefix = (
                 (self.routers[link].pid, self.routers[link].prefix)
                 if link < length
                 else (os.getpid(), ())
             )
-            back = f"chain{number}"
+            peer_interface = f"chain{number}"
             ip(
-                f"link add onward type veth peer name {back} netns {pid}",
+                f"link add onward type veth peer name {peer_interface} netns {pid}",
                 "link set onward up",
-                prefix=near.prefix,
+                prefix=namespace.prefix,
             )
-            ip(f"link set {back} up", prefix=far)
-            for family, form, size, whole in (
-                ("-4", v4, "24", f"10.{100 + number}.0.0/16"),
-                ("-6", v6, "64 nodad", f"fd08:{number}::/32"),
+            ip(f"link set {peer_interface} up", prefix=next_hop_prefix)
+            for family, template, prefix_length, chain_network in (
+                ("-4", v4_template, "24", f"10.{100 + number}.0.0/16"),
+                ("-6", v6_template, "64 nodad", f"fd08:{number}::/32"),
             ):
-                outer, inner = form.format(link, 1), form.format(link, 2)
+                gateway = template.format(link, 1)
+                local_address = template.format(link, 2)
                 ip(
-                    f"address add {inner}/{size} dev onward",
-                    f"route add default via {outer}",
-                    prefix=near.prefix,
+                    f"address add {local_address}/{prefix_length} dev onward",
+                    f"route add default via {gateway}",
+                    prefix=namespace.prefix,
                     family=family,
                 )
                 ip(
-                    f"address add {outer}/{size} dev {back}",
-                    f"route add {whole} via {inner}",
-                    prefix=far,
+                    f"address add {gateway}/{prefix_length} dev {peer_interface}",
+                    f"route add {chain_network} via {local_address}",
+                    prefix=next_hop_prefix,
                     family=family,
                 )

@@ -1,21 +1,21 @@
-"""A case that runs the command line as a pipeline does."""
+"""A base class for tests that run the CLI from a shell, as a CI pipeline would."""
 
 import os
 import subprocess
 
-from .case import DEADLINE, PROGRAMS, FleetCase
+from .case import BIN_DIR, TIMEOUT, FleetCase
 
 
 class ShellCase(FleetCase):
-    def prepare(self, regions: tuple[str, ...] = ()) -> None:
-        self.open()
-        self.site.connect_agents(regions)
+    def start_with_cli(self, regions: tuple[str, ...] = ()) -> None:
+        self.start_control_plane()
+        self.installation.connect_agents(regions)
         self.environment = {
-            "PATH": f"{PROGRAMS}:{os.environ['PATH']}:/usr/sbin",
+            "PATH": f"{BIN_DIR}:{os.environ['PATH']}:/usr/sbin",
             "HOME": str(self.folder),
             "NGINX_DIR": str(self.folder),
-            "HYPERVERGE_URL": f"http://{self.site.address}",
-            # A token from a file often has a line end.
+            "HYPERVERGE_URL": f"http://{self.installation.address}",
+            # A token that was read from a file often has a trailing newline.
             "HYPERVERGE_TOKEN": self.api.call(
                 "POST", "api-tokens", {"name": "ci", "role": "admin"}
             )["token"]
@@ -23,7 +23,7 @@ class ShellCase(FleetCase):
         }
 
     def shell(self, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:
-        done = subprocess.run(
+        completed = subprocess.run(
             ["bash", "-o", "pipefail", "-c", command],
             cwd=self.folder,
             env=self.environment,
@@ -31,7 +31,9 @@ class ShellCase(FleetCase):
             capture_output=True,
             text=True,
             check=False,
-            timeout=DEADLINE,
+            timeout=TIMEOUT,
         )
-        self.assertEqual(done.returncode, code, f"{command}\n{done.stdout}{done.stderr}")
-        return done
+        self.assertEqual(
+            completed.returncode, code, f"{command}\n{completed.stdout}{completed.stderr}"
+        )
+        return completed

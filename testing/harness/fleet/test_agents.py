@@ -1,4 +1,4 @@
-"""What an agent and the control plane say and do when the agent cannot work."""
+"""Tests how agents report problems and recover from them."""
 
 import shutil
 
@@ -7,93 +7,101 @@ import pytest
 from harness.addresses import free_address
 from harness.clock import wait_for
 
-from .case import DEADLINE, FleetCase
+from .case import FleetCase
 
 
 class Agents(FleetCase):
-    def test_revoked_agent_says_so_and_wipes_its_assignments(self):
-        self.open()
-        agent, shop = self.site.connect_agent("here"), self.monitor("shop")
-        wait_for("a result", lambda: self.results(shop), DEADLINE)
+    def test_revoked_agent_reports_revocation_and_deletes_assignments(self):
+        self.start_control_plane()
+        agent = self.installation.connect_agent("here")
+        shop = self.create_monitor("shop")
+        wait_for("a result", lambda: self.results(shop))
         self.assertRegex(agent.call("doctor").stdout, r"ok +standing")
         self.assertEqual(agent.call("status").returncode, 0)
-        self.site.revoke(agent)
+
+        self.installation.revoke(agent)
         wait_for(
-            "the refusal", lambda: "this agent is revoked" in agent.call("status").stdout, DEADLINE
+            "the agent to be rejected",
+            lambda: "this agent is revoked" in agent.call("status").stdout,
         )
         self.assertFalse((agent.state / "assignments").exists())
-        self.assertRegex(
-            agent.call("doctor").stdout, r"FAIL standing +this agent is revoked.*new token"
-        )
+        stdout = agent.call("doctor").stdout
+        self.assertRegex(stdout, r"FAIL standing +this agent is revoked.*new token")
         self.assertEqual(self.api.items("agents", state="enrolled,quarantined"), [])
         self.assertEqual(len(self.api.items("agents", region="here")), 1)
 
-    def test_quarantine_is_notified_at_once(self):
-        self.open()
-        agent = self.site.connect_agent("here")
+    def test_cloned_agent_is_quarantined_with_immediate_alert(self):
+        self.start_control_plane()
+        agent = self.installation.connect_agent("here")
         agent.shut_down()
-        twin = self.site.new_agent()
-        shutil.copytree(agent.state, twin.state)
-        self.monitor("shop")
+        clone = self.installation.new_agent()
+        shutil.copytree(agent.state, clone.state)
+        self.create_monitor("shop")
         agent.start()
-        twin.start()
+        clone.start()
+        wait_for("the quarantine", lambda: self.installation.shown(agent)["state"] == "quarantined")
         wait_for(
-            "the quarantine", lambda: self.site.shown(agent)["state"] == "quarantined", DEADLINE
+            "the quarantine notification", lambda: "is quarantined" in str(self.notifications), 30
         )
-        wait_for("its notification", lambda: "is quarantined" in str(self.notifications), 30)
-        self.assertRegex(
-            agent.call("doctor").stdout, r"FAIL standing +this agent is quarantined.*two hosts"
-        )
+        stdout = agent.call("doctor").stdout
+        self.assertRegex(stdout, r"FAIL standing +this agent is quarantined.*two hosts")
 
-    def test_set_that_could_not_be_stored_comes_again(self):
-        self.open()
-        agent = self.site.new_agent()
-        agent.enrol(self.site.token("here"))
-        obstacle = agent.state / "assignments/current.new"
-        obstacle.mkdir(parents=True)
-        shop = self.monitor("shop")
+    def test_assignments_are_resent_after_failed_save(self):
+        self.start_control_plane()
+        agent = self.installation.new_agent()
+        agent.enrol(self.installation.token("here"))
+        blocking_dir = agent.state / "assignments/current.new"
+        blocking_dir.mkdir(parents=True)
+        shop = self.create_monitor("shop")
         agent.start()
-        wait_for("its assignment", lambda: self.site.shown(agent)["monitors"], DEADLINE)
-        seen = agent.log.read_text().count("cannot save")
+        wait_for("the agent's assignment", lambda: self.installation.shown(agent)["monitors"])
+
+        earlier_failures = agent.log.read_text().count("cannot save")
         wait_for(
             "another attempt",
-            lambda: agent.log.read_text().count("cannot save") > max(seen, 1),
-            DEADLINE,
+            lambda: agent.log.read_text().count("cannot save") > max(earlier_failures, 1),
         )
-        obstacle.rmdir()
-        wait_for("a result", lambda: self.results(shop), DEADLINE)
+
+        blocking_dir.rmdir()
+        wait_for("a result", lambda: self.results(shop))
 
     @pytest.mark.slow
     def test_agent_follows_the_control_plane_to_a_new_address(self):
-        self.open()
-        agent, shop = self.site.connect_agent("here"), self.monitor("shop")
-        new = free_address(self.host)
-        self.plane.stop(kill=False)
-        self.plane.configure({"link.advertise": [new], "server.public_url": f"http://{new}"})
-        self.plane.start()
-        wait_for(
-            "the statement", lambda: new in (agent.state / "enrollment.json").read_text(), DEADLINE
+        self.start_control_plane()
+        agent = self.installation.connect_agent("here")
+        shop = self.create_monitor("shop")
+        new_address = free_address(self.host)
+        self.control_plane.stop(kill=False)
+        self.control_plane.configure(
+            {"link.advertise": [new_address], "server.public_url": f"http://{new_address}"}
         )
+        self.control_plane.start()
+        wait_for(
+            "the agent to store the new address",
+            lambda: new_address in (agent.state / "enrollment.json").read_text(),
+        )
+
         agent.shut_down()
         agent.start()
-        self.flows(shop, 20, "the last address serves until the new one works")
-        self.plane.stop(kill=False)
-        self.site.new_control_plane(new).start_and_wait()
-        self.api.address = new
-        self.flows(shop, 20, "the new address")
+        self.wait_for_new_result(shop, 20, "the last address serves until the new one works")
+
+        self.control_plane.stop(kill=False)
+        self.installation.new_control_plane(new_address).start_and_wait()
+        self.api.address = new_address
+        self.wait_for_new_result(shop, 20, "the new address")
 
     @pytest.mark.campaign
-    def test_watchdog_is_withheld_without_results(self):
-        self.open({"watchdog.url": f"http://{self.site.webhook}/watchdog"})
-        agent, shop = self.site.connect_agent("here"), self.monitor("shop")
+    def test_watchdog_pings_stop_without_results(self):
+        self.start_control_plane({"watchdog.url": f"http://{self.installation.webhook}/watchdog"})
+        agent = self.installation.connect_agent("here")
+        shop = self.create_monitor("shop")
         wait_for(
-            "a result and a call",
-            lambda: self.results(shop) and "/watchdog" in self.notifications,
-            DEADLINE,
+            "a result and a call", lambda: self.results(shop) and "/watchdog" in self.notifications
         )
+
         agent.process.kill()
         wait_for(
-            "it to be withheld",
-            lambda: "no check results have been stored" in self.plane.log.read_text(),
+            "the watchdog pings to stop",
+            lambda: "no check results have been stored" in self.control_plane.log.read_text(),
             200,
         )

@@ -1,4 +1,4 @@
-"""From an API's document to monitors: the first try, later imports, and what guards a pipeline."""
+"""Tests importing monitors from API descriptions: trial runs, repeated imports and safeguards."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -7,16 +7,18 @@ from harness.http_servers import PATH
 
 from .shell import ShellCase
 
-IMPORT = "hyperverge import openapi api.json --into m"
-APPLY = "hyperverge apply -f m --yes --prune --source shop"
+IMPORT_COMMAND = "hyperverge import openapi api.json --into m"
+APPLY_COMMAND = "hyperverge apply -f m --yes --prune --source shop"
 
 
 class ApiFiles(ShellCase):
-    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
         self.checks.append((headers[PATH], headers.get("authorization", "")))
         return 404 if headers[PATH] in {"/orders/1", *self.failing} else 200
 
-    def describe(self, operations: dict[str, str], server: str = "", title: str = "Shop") -> None:
+    def write_openapi(
+        self, operations: dict[str, str], server: str = "", title: str = "Shop"
+    ) -> None:
         parameters = [{"name": "id", "in": "path", "example": 1}]
         paths = {
             path: {"get": {"operationId": name, "parameters": parameters}}
@@ -30,35 +32,40 @@ class ApiFiles(ShellCase):
         }
         (self.folder / "api.json").write_text(json.dumps(document))
 
-    def stored(self) -> dict[str, bool]:
-        self.shell(APPLY)
-        return {one["name"]: one["enabled"] for one in self.api.items("monitors")}
+    def apply_and_get_enabled(self) -> dict[str, bool]:
+        self.shell(APPLY_COMMAND)
+        return {monitor["name"]: monitor["enabled"] for monitor in self.api.items("monitors")}
 
     def test_try_pauses_only_new_monitors_that_fail(self) -> None:
-        self.prepare(("eu",))
-        self.describe({"/health": "health", "/orders/{id}": "order", "/logout": "bye"})
-        self.assertIn("paused: shop-order: eu: fail", self.shell(f"{IMPORT} --try").stderr)
+        self.start_with_cli(("eu",))
+        self.write_openapi({"/health": "health", "/orders/{id}": "order", "/logout": "bye"})
+        self.assertIn("paused: shop-order: eu: fail", self.shell(f"{IMPORT_COMMAND} --try").stderr)
         self.assertEqual(sorted(path for path, _ in self.checks), ["/health", "/orders/1"])
         self.assertIn("404", (self.folder / "m/shop-order.yaml").read_text().splitlines()[0])
-        self.shell(IMPORT)
-        self.assertEqual(self.stored(), {"shop-health": True, "shop-order": False})
+
+        self.shell(IMPORT_COMMAND)
+        self.assertEqual(self.apply_and_get_enabled(), {"shop-health": True, "shop-order": False})
         self.failing.add("/health")
-        self.assertIn("resumed: shop-order", self.shell(f"{IMPORT} --try --value id=2").stderr)
+        stderr = self.shell(f"{IMPORT_COMMAND} --try --value id=2").stderr
+        self.assertIn("resumed: shop-order", stderr)
         self.assertNotIn("#", (self.folder / "m/shop-order.yaml").read_text())
-        self.assertEqual(self.stored(), {"shop-health": True, "shop-order": True})
+        self.assertEqual(self.apply_and_get_enabled(), {"shop-health": True, "shop-order": True})
         self.assertNotIn("enabled", self.shell("hyperverge import openapi api.json --try").stdout)
 
     def test_second_import_keeps_choices_and_edits_and_follows_the_api(self) -> None:
-        self.prepare()
-        self.describe({"/a/{id}": "one", "/b": "two", "/c": "three", "/d": "four", "/own": "own"})
-        self.shell(f"{IMPORT} --value id=7 --exclude /own --prefix s && rm m/s-four.yaml")
+        self.start_with_cli()
+        self.write_openapi(
+            {"/a/{id}": "one", "/b": "two", "/c": "three", "/d": "four", "/own": "own"}
+        )
+        self.shell(f"{IMPORT_COMMAND} --value id=7 --exclude /own --prefix s && rm m/s-four.yaml")
         self.shell("echo 'interval: 5m # It is slow.' >> m/s-one.yaml")
-        self.stored()
+        self.apply_and_get_enabled()
         before = self.api.call("GET", "monitors/s-one")["id"]
-        self.describe(
+        self.write_openapi(
             {"/a/{id}": "first", "/v2/b": "two", "/d": "four", "/e": "five", "/own": "own"}
         )
-        report = self.shell(IMPORT).stderr
+
+        report = self.shell(IMPORT_COMMAND).stderr
         for line in (
             "renamed: s-one to s-first",
             "changed: s-two: target",
@@ -67,35 +74,39 @@ class ApiFiles(ShellCase):
         ):
             self.assertIn(line, report)
         self.assertEqual(
-            self.stored(), {"s-first": True, "s-two": True, "s-three": False, "s-five": True}
+            self.apply_and_get_enabled(),
+            {"s-first": True, "s-two": True, "s-three": False, "s-five": True},
         )
+
         renamed = self.api.call("GET", "monitors/s-first")
         self.assertEqual(
             (renamed["id"], renamed["interval"], renamed["target"]),
             (before, "5m", f"http://{self.target}/a/7"),
         )
         self.assertIn("# It is slow.", (self.folder / "m/s-first.yaml").read_text())
-        self.shell(f"cp -r m before && {IMPORT} && diff -r m before")
-        self.describe({"/a/{id}": "first", "/c": "three", "/e": "five"})
-        self.shell(IMPORT)
-        self.assertTrue(self.stored()["s-three"])
+
+        self.shell(f"cp -r m before && {IMPORT_COMMAND} && diff -r m before")
+        self.write_openapi({"/a/{id}": "first", "/c": "three", "/e": "five"})
+        self.shell(IMPORT_COMMAND)
+        self.assertTrue(self.apply_and_get_enabled()["s-three"])
 
     def test_second_import_follows_moved_files_and_unapplied_renames(self) -> None:
-        self.prepare()
-        self.describe({"/a": "one"})
+        self.start_with_cli()
+        self.write_openapi({"/a": "one"})
         self.shell(
-            f"{IMPORT} --prefix s && {APPLY} && mkdir m/team && mv m/s-one.yaml m/team/mine.yml"
+            f"{IMPORT_COMMAND} --prefix s && {APPLY_COMMAND} && "
+            "mkdir m/team && mv m/s-one.yaml m/team/mine.yml"
         )
         before = self.api.call("GET", "monitors/s-one")["id"]
         for name in ("two", "three"):
-            self.describe({"/a": name})
+            self.write_openapi({"/a": name})
             self.shell("mv api.json moved.json && hyperverge import openapi moved.json --into m")
-        self.assertEqual(self.stored(), {"s-three": True})
+        self.assertEqual(self.apply_and_get_enabled(), {"s-three": True})
         self.assertEqual(self.api.call("GET", "monitors/s-three")["id"], before)
         self.assertIn("s-three", (self.folder / "m/team/mine.yml").read_text())
 
     def test_second_list_import_keeps_names_and_active_monitors(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         url = f"http://{self.target}"
         for text in (
             f"7001,{url}/a\nb,{url}/b",
@@ -103,46 +114,45 @@ class ApiFiles(ShellCase):
         ):
             (self.folder / "list.csv").write_text(text)
             self.shell("hyperverge import urls list.csv --into m")
-            self.assertEqual(self.stored(), {"7001": True, "b": True})
+            self.assertEqual(self.apply_and_get_enabled(), {"7001": True, "b": True})
         self.assertEqual(self.api.call("GET", "monitors/7001")["title"], "Shop")
         self.assertEqual(self.api.call("GET", "monitors/b")["http"]["method"], "GET")
 
-    def test_second_import_refuses_another_server_and_another_api(self) -> None:
-        self.prepare()
-        self.describe({"/a": "one"})
-        self.shell(f"{IMPORT} && cp -r m before")
-        self.describe({"/a": "one"}, "https://other.invalid")
-        self.assertIn("--confirm https://other.invalid", self.shell(IMPORT, 1).stderr)
-        self.describe({"/b": "two"})
-        self.assertIn(
-            "--prefix", self.shell(f"{IMPORT} --base-url https://other.invalid", 1).stderr
-        )
+    def test_second_import_rejects_different_server_or_api(self) -> None:
+        self.start_with_cli()
+        self.write_openapi({"/a": "one"})
+        self.shell(f"{IMPORT_COMMAND} && cp -r m before")
+        self.write_openapi({"/a": "one"}, "https://other.invalid")
+        self.assertIn("--confirm https://other.invalid", self.shell(IMPORT_COMMAND, 1).stderr)
+
+        self.write_openapi({"/b": "two"})
+        stderr = self.shell(f"{IMPORT_COMMAND} --base-url https://other.invalid", 1).stderr
+        self.assertIn("--prefix", stderr)
+
         self.shell("diff -r m before")
-        self.describe({"/a": "one"}, "https://other.invalid")
+        self.write_openapi({"/a": "one"}, "https://other.invalid")
         self.shell(
-            f"{IMPORT} --confirm https://other.invalid && grep other.invalid m/shop-one.yaml"
+            f"{IMPORT_COMMAND} --confirm https://other.invalid && "
+            "grep other.invalid m/shop-one.yaml"
         )
 
-    def test_import_takes_no_file_of_another_api(self) -> None:
-        self.prepare()
-        self.describe({"/a": "adminUsers"}, title="Billing")
-        self.shell(f"{IMPORT} && cp m/billing-admin-users.yaml before")
-        self.describe({"/b": "users"}, title="Billing Admin")
-        self.assertIn(
-            "already exists and is not part of this import",
-            self.shell(f"{IMPORT} && diff before m/billing-admin-users.yaml").stderr,
-        )
-        self.shell(f"{IMPORT} --prefix one && mkdir other")
-        self.describe({"/c": "third"}, title="Billing Admin")
-        self.assertNotIn(
-            "one-users",
-            self.shell(
-                "mv api.json other && hyperverge import openapi other/api.json --into m"
-            ).stderr,
-        )
+    def test_import_does_not_overwrite_files_from_another_api(self) -> None:
+        self.start_with_cli()
+        self.write_openapi({"/a": "adminUsers"}, title="Billing")
+        self.shell(f"{IMPORT_COMMAND} && cp m/billing-admin-users.yaml before")
+        self.write_openapi({"/b": "users"}, title="Billing Admin")
+        stderr = self.shell(f"{IMPORT_COMMAND} && diff before m/billing-admin-users.yaml").stderr
+        self.assertIn("already exists and is not part of this import", stderr)
+
+        self.shell(f"{IMPORT_COMMAND} --prefix one && mkdir other")
+        self.write_openapi({"/c": "third"}, title="Billing Admin")
+        stderr = self.shell(
+            "mv api.json other && hyperverge import openapi other/api.json --into m"
+        ).stderr
+        self.assertNotIn("one-users", stderr)
 
     def test_renamed_request_keeps_its_edits(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         for name in ("Old", "New"):
             collection = {
                 "info": {"name": "a"},
@@ -150,16 +160,17 @@ class ApiFiles(ShellCase):
             }
             (self.folder / "a.json").write_text(json.dumps(collection))
             self.shell(
-                "hyperverge import postman a.json --into m && if [ -f m/a-old.yaml ]; then echo 'interval: 5m' >> m/a-old.yaml; fi"
+                "hyperverge import postman a.json --into m && "
+                "if [ -f m/a-old.yaml ]; then echo 'interval: 5m' >> m/a-old.yaml; fi"
             )
-        self.assertEqual(self.stored(), {"a-new": True})
+        self.assertEqual(self.apply_and_get_enabled(), {"a-new": True})
         self.assertEqual(self.api.call("GET", "monitors/a-new")["interval"], "5m")
 
     def import_requests(self, items: Sequence[object], options: str = "") -> str:
         (self.folder / "a.json").write_text(json.dumps({"info": {"name": "a"}, "item": items}))
         return self.shell(f"hyperverge import postman a.json --into m {options}").stderr
 
-    def request(
+    def postman_request(
         self, name: str, method: str = "GET", query: str = "", script: str = ""
     ) -> dict[str, object]:
         request = {"method": method, "url": f"http://{self.target}/{name}{query}"}
@@ -170,20 +181,20 @@ class ApiFiles(ShellCase):
         }
 
     def test_repeated_import_keeps_names_and_active_monitors_but_adds_no_write(self) -> None:
-        self.prepare()
-        login = self.request("login", "POST")
-        report = self.import_requests([login, *map(self.request, "bcd")], "--all-methods")
+        self.start_with_cli()
+        login = self.postman_request("login", "POST")
+        report = self.import_requests([login, *map(self.postman_request, "bcd")], "--all-methods")
         self.assertIn("every check sends login (POST /login)", report)
 
         changed = [
-            self.request("b", script="eval(tests)"),
-            self.request("c", query="?{{id}}"),
-            self.request("d", "DELETE"),
+            self.postman_request("b", script="eval(tests)"),
+            self.postman_request("c", query="?{{id}}"),
+            self.postman_request("d", "DELETE"),
         ]
-        added = {"name": "Admin", "item": [self.request("b", "POST")]}
+        added = {"name": "Admin", "item": [self.postman_request("b", "POST")]}
         self.assertIn("kept active: a-b", self.import_requests([login, *changed, added]))
         self.assertEqual(
-            {name for name, enabled in self.stored().items() if enabled},
+            {name for name, enabled in self.apply_and_get_enabled().items() if enabled},
             {"a-login", "a-b", "a-c", "a-d"},
         )
         self.assertNotIn("DELETE", (self.folder / "m/a-d.yaml").read_text())
@@ -193,9 +204,9 @@ class ApiFiles(ShellCase):
         return {name: text for name, text in files.items() if "enabled: false" not in text}
 
     def test_write_approval_stays_with_its_request(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         pay, search, delete = (
-            self.request(path, "POST") | {"name": "New"}
+            self.postman_request(path, "POST") | {"name": "New"}
             for path in ("pay", "rpc?search", "rpc?delete")
         )
         self.import_requests([pay, search, delete], "--allow-write 'New #2'")
@@ -205,7 +216,7 @@ class ApiFiles(ShellCase):
             self.assertNotIn("not written", self.import_requests(items))
             self.assertEqual(self.active_files(), approved)
 
-        self.import_requests([self.request("login", "POST")], "--allow-write login")
+        self.import_requests([self.postman_request("login", "POST")], "--allow-write login")
         approved = self.active_files()
         header = [{"key": "x-http-method-override", "value": "DELETE"}]
         override = {"name": "b", "request": {"url": f"http://{self.target}/b", "header": header}}
@@ -215,14 +226,16 @@ class ApiFiles(ShellCase):
         self.assertEqual(self.active_files(), approved)
 
     def test_renamed_flow_keeps_its_history_and_cleanup(self) -> None:
-        self.prepare()
-        create = self.request(
+        self.start_with_cli()
+        create = self.postman_request(
             "orders", "POST", script="pm.environment.set('id', pm.response.json().id)"
         )
         read, delete = (
-            self.request("orders/{{id}}", method) | {"name": method} for method in ("GET", "DELETE")
+            self.postman_request("orders/{{id}}", method) | {"name": method}
+            for method in ("GET", "DELETE")
         )
         self.import_requests([create, read, delete], "--all-methods")
+
         renamed = [create, read | {"name": "Read"}, delete | {"name": "Tidy"}]
         self.assertIn("renamed: a-get to a-read", self.import_requests(renamed))
         files = self.active_files()
@@ -234,17 +247,17 @@ class ApiFiles(ShellCase):
         self.assertEqual(self.active_files(), files)
 
     def test_repeated_list_import_keeps_a_manual_pause(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         (self.folder / "a.csv").write_text(f"name,url\nblog,http://{self.target}/\n")
         command = "hyperverge import urls a.csv --into m"
-        self.assertIn(
-            "kept paused",
-            self.shell(f"{command} && echo 'enabled: false' >> m/blog.yaml && {command}").stderr,
-        )
-        self.assertEqual(self.stored(), {"blog": False})
+        stderr = self.shell(
+            f"{command} && echo 'enabled: false' >> m/blog.yaml && {command}"
+        ).stderr
+        self.assertIn("kept paused", stderr)
+        self.assertEqual(self.apply_and_get_enabled(), {"blog": False})
 
     def test_repeated_import_warns_about_a_combined_flow(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         steps = [{"name": name, "method": "POST", "path": f"/{name}"} for name in ("login", "pay")]
         flow = {
             "kind": "Monitor",
@@ -257,25 +270,28 @@ class ApiFiles(ShellCase):
         (self.folder / "m/a-login.yaml").write_text(json.dumps(flow | {"flow": {"steps": steps}}))
         (self.folder / "m/.import-a.yaml").write_text("choices: { all_methods: true }")
 
-        report = self.import_requests([self.request("login", "POST"), self.request("pay", "POST")])
+        report = self.import_requests(
+            [self.postman_request("login", "POST"), self.postman_request("pay", "POST")]
+        )
         self.assertIn("sends these writes on every check: POST /login, POST /pay", report)
-        self.assertEqual(self.stored(), {"a-login": True, "a-pay": False})
+        self.assertEqual(self.apply_and_get_enabled(), {"a-login": True, "a-pay": False})
         self.assertIn("export the collection", self.shell("hyperverge import postman m", 1).stderr)
 
-    def test_prune_refuses_the_empty_file_of_a_failed_import(self) -> None:
-        self.prepare()
-        self.describe({"/a": "one"})
+    def test_prune_rejects_empty_file_from_failed_import(self) -> None:
+        self.start_with_cli()
+        self.write_openapi({"/a": "one"})
         self.shell(
-            f"{IMPORT} && hyperverge import openapi api.json --prefix b > m/b.yaml && {APPLY}"
+            f"{IMPORT_COMMAND} && "
+            f"hyperverge import openapi api.json --prefix b > m/b.yaml && {APPLY_COMMAND}"
         )
-        self.assertIn(
-            "b.yaml",
-            self.shell(f"hyperverge import openapi gone.json > m/b.yaml; ! {APPLY}").stderr,
-        )
+        stderr = self.shell(
+            f"hyperverge import openapi gone.json > m/b.yaml; ! {APPLY_COMMAND}"
+        ).stderr
+        self.assertIn("b.yaml", stderr)
         self.assertEqual(len(self.api.items("monitors")), 2)
 
-    def test_gate_takes_a_secret_of_its_files_and_stores_nothing(self) -> None:
-        self.prepare(("eu",))
+    def test_gate_uses_secret_from_files_without_storing_it(self) -> None:
+        self.start_with_cli(("eu",))
         monitor = {
             "kind": "Monitor",
             "name": "a",
@@ -289,26 +305,27 @@ class ApiFiles(ShellCase):
             "value": "made-up-value",
         }
 
-        def refusal(*resources: object, code: int = 8) -> str:
+        def run_gate(*resources: object, code: int = 8) -> str:
             (self.folder / "a.json").write_text(json.dumps(resources))
             return self.shell("hyperverge test -f a.json", code).stdout
 
-        self.assertIn("`kind: Secret`", refusal(monitor))
-        self.assertIn("the secret's `hosts`", refusal(monitor, secret))
-        refusal(monitor, secret | {"hosts": [self.target]}, code=0)
+        self.assertIn("`kind: Secret`", run_gate(monitor))
+        self.assertIn("the secret's `hosts`", run_gate(monitor, secret))
+        run_gate(monitor, secret | {"hosts": [self.target]}, code=0)
         self.assertEqual(
             (self.checks, self.api.items("secrets")), ([("/", "Bearer made-up-value")], [])
         )
+
         self.api.create(
             "secrets", {"name": "KEY", "hosts": ["other.invalid"], "value": "stored-value"}
         )
         self.assertIn(
             "the secret's `hosts`",
-            refusal(monitor, secret | {"hosts": [self.target], "value": "__redacted__"}),
+            run_gate(monitor, secret | {"hosts": [self.target], "value": "__redacted__"}),
         )
 
     def test_misspelt_keyword_gets_a_warning(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         monitor = {
             "name": "a",
             "target": f"http://{self.target}/",

@@ -12,10 +12,10 @@ import pytest
 from harness.clock import wait_for
 from harness.installation import Installation
 
-from .case import DEADLINE, PROGRAMS, FleetCase
+from .case import BIN_DIR, FleetCase
 
-PASSPHRASE = {"backup.passphrase": "a passphrase that is long enough"}
-LAST_SUCCESS = "hyperverge_backup_last_success_timestamp_seconds"
+PASSPHRASE_SETTING = {"backup.passphrase": "a passphrase that is long enough"}
+LAST_SUCCESS_METRIC = "hyperverge_backup_last_success_timestamp_seconds"
 MIB = 1 << 20
 
 
@@ -29,7 +29,7 @@ class Backups(FleetCase):
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "none", self.disk], check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.disk], check=True)
         self.schedule = {
-            **PASSPHRASE,
+            **PASSPHRASE_SETTING,
             "backup.dir": str(self.disk),
             "backup.interval": "3s",
             "backup.keep": 2,
@@ -39,19 +39,22 @@ class Backups(FleetCase):
         return sorted(self.disk.glob("*.backup"))
 
     def reload(self) -> None:
-        os.kill(self.plane.pid, signal.SIGHUP)
+        os.kill(self.control_plane.pid, signal.SIGHUP)
 
-    def fill_disk(self, leave: int) -> Path:
+    def fill_disk(self, free_bytes: int) -> Path:
         filler = self.disk / "filler"
-        filler.write_bytes(bytes(shutil.disk_usage(self.disk).free - leave))
+        filler.write_bytes(bytes(shutil.disk_usage(self.disk).free - free_bytes))
         return filler
 
     def test_backup_under_load_restores_elsewhere(self) -> None:
-        self.open(self.schedule)
-        self.site.connect_agent("here")
-        shop = self.monitor("shop", http={"headers": {"authorization": "Bearer stored-credential"}})
-        self.flows(shop, 10, "a result")
-        earlier = set(self.backups())
+        self.start_control_plane(self.schedule)
+        self.installation.connect_agent("here")
+        shop = self.create_monitor(
+            "shop", http={"headers": {"authorization": "Bearer stored-credential"}}
+        )
+        self.wait_for_new_result(shop, 10, "a result")
+
+        earlier_backups = set(self.backups())
         jobs: list[str] = []
 
         def write_until_replaced() -> bool:
@@ -61,19 +64,18 @@ class Backups(FleetCase):
                 )
             )
             current = self.backups()
-            return len(current) == 2 and earlier.isdisjoint(current)
+            return len(current) == 2 and earlier_backups.isdisjoint(current)
 
-        wait_for("two newer backups", write_until_replaced, DEADLINE)
+        wait_for("two newer backups", write_until_replaced)
         # A backup that opened the database as a plain file would have released SQLite's locks.
-        self.assertIn(
-            "is using the database",
-            self.plane.run("restore", "--replace", self.manual_backup(), code=1),
-        )
-        self.plane.shut_down()
+        output = self.control_plane.run("restore", "--replace", self.manual_backup(), code=1)
+        self.assertIn("is using the database", output)
+
+        self.control_plane.shut_down()
 
         (self.folder / "other").mkdir()
         other = self.enterContext(
-            closing(Installation(PROGRAMS, self.folder / "other", PASSPHRASE))
+            closing(Installation(BIN_DIR, self.folder / "other", PASSPHRASE_SETTING))
         )
         other.control_plane.run("restore", self.backups()[-1])
         other.control_plane.start_and_wait()
@@ -83,51 +85,54 @@ class Backups(FleetCase):
         self.assertTrue(other.api.items(f"monitors/{shop}/results"))
 
     def manual_backup(self) -> Path:
-        self.plane.run("backup", self.folder / "manual")
+        self.control_plane.run("backup", self.folder / "manual")
         return self.folder / "manual"
 
     def test_full_disk_alerts_and_keeps_older_backups(self) -> None:
-        self.open(self.schedule)
-        wait_for("two backups", lambda: len(self.backups()) == 2, DEADLINE)
-        with self.site.control_plane_absent(kill=False):
+        self.start_control_plane(self.schedule)
+        wait_for("two backups", lambda: len(self.backups()) == 2)
+        with self.installation.control_plane_absent(kill=False):
             for leftover in [*self.disk.glob("*.incomplete*"), *self.backups()[:-2]]:
                 leftover.unlink()
-            older = {path: path.read_bytes() for path in self.backups()}
-            filler = self.fill_disk(leave=0)
+            older_backups = {path: path.read_bytes() for path in self.backups()}
+            filler = self.fill_disk(free_bytes=0)
 
         self.wait_for_notification("not enough disk space")
-        self.assertEqual({path: path.read_bytes() for path in self.backups()}, older)
+        self.assertEqual({path: path.read_bytes() for path in self.backups()}, older_backups)
         self.assertGreater(self.api.metric("hyperverge_backup_failures_total"), 0)
+
         filler.unlink()
         self.wait_for_notification("succeeded")
         self.assertEqual(len({str(notification) for notification in self.notifications}), 2)
 
     def test_scheduled_backup_leaves_room_for_database_and_manual_backup_counts(self) -> None:
-        self.open({"database.url": f"sqlite://{self.disk}/control-plane.db"})
-        self.fill_disk(leave=19 * MIB)
-        self.plane.configure(self.schedule)
+        self.start_control_plane({"database.url": f"sqlite://{self.disk}/control-plane.db"})
+        self.fill_disk(free_bytes=19 * MIB)
+        self.control_plane.configure(self.schedule)
         self.reload()
         self.wait_for_notification("must leave 20 MiB for the database")
-        self.assertEqual((self.backups(), self.api.metric(LAST_SUCCESS)), ([], 0))
+        self.assertEqual((self.backups(), self.api.metric(LAST_SUCCESS_METRIC)), ([], 0))
 
         self.manual_backup()
-        self.plane.settings = {
-            key: value for key, value in self.plane.settings.items() if key not in self.schedule
+        self.control_plane.settings = {
+            key: value
+            for key, value in self.control_plane.settings.items()
+            if key not in self.schedule
         }
-        self.plane.configure({})
+        self.control_plane.configure({})
         self.reload()
         self.wait_for_notification("no longer configured")
-        self.assertGreater(self.api.metric(LAST_SUCCESS), 0)
+        self.assertGreater(self.api.metric(LAST_SUCCESS_METRIC), 0)
 
     def test_recovery_needs_a_new_backup(self) -> None:
-        self.open({**PASSPHRASE, "backup.dir": str(self.disk)})
-        wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS) > 0, DEADLINE)
-        self.plane.configure({"backup.dir": str(self.plane.config)})
+        self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
+        wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
+        self.control_plane.configure({"backup.dir": str(self.control_plane.config)})
         self.reload()
         self.wait_for_notification("check that backup.dir is a directory")
 
         before_failure = self.backups()[-1].read_bytes()
-        self.plane.configure({"backup.dir": str(self.disk)})
+        self.control_plane.configure({"backup.dir": str(self.disk)})
         self.reload()
         self.wait_for_notification("succeeded")
         self.assertTrue(
@@ -135,10 +140,10 @@ class Backups(FleetCase):
         )
 
     def test_key_rotation_triggers_a_backup(self) -> None:
-        self.open({**PASSPHRASE, "backup.dir": str(self.disk)})
-        wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS) > 0, DEADLINE)
+        self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
+        wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
         before_rotation = shutil.copy(self.backups()[-1], self.folder / "before-rotation")
-        self.plane.run("keys", "rotate", "link")
+        self.control_plane.run("keys", "rotate", "link")
 
         def is_backed_up() -> bool:
             return any(
@@ -146,9 +151,9 @@ class Backups(FleetCase):
                 for item in self.api.call("GET", "readiness")["items"]
             )
 
-        wait_for("a backup with the new key", is_backed_up, DEADLINE)
-        self.plane.shut_down()
-        self.assertNotIn("re-enrol", self.plane.run("restore", "--replace", self.backups()[-1]))
-        self.assertIn(
-            "re-enrol every agent", self.plane.run("restore", "--replace", before_rotation)
-        )
+        wait_for("a backup with the new key", is_backed_up)
+        self.control_plane.shut_down()
+        output = self.control_plane.run("restore", "--replace", self.backups()[-1])
+        self.assertNotIn("re-enrol", output)
+        output = self.control_plane.run("restore", "--replace", before_rotation)
+        self.assertIn("re-enrol every agent", output)

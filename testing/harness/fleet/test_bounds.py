@@ -1,4 +1,4 @@
-"""Small requests that would take all memory or time. The control plane has 1 GiB, and must go on."""
+"""Tests that a control plane with 1 GiB of memory survives small requests that expand hugely."""
 
 import base64
 import json
@@ -7,33 +7,33 @@ from pathlib import Path
 
 from .case import FleetCase
 
-# No agent runs, so nothing asks it.
+# This URL is never requested, because no agent runs.
 TARGET = "http://127.0.0.1:1"
 
 
-def gatus(*conditions):
+def gatus_config(*conditions):
     return {"endpoints": [{"name": "a", "url": TARGET, "conditions": conditions}]}
 
 
-def job(targets, rules):
-    static = [{"targets": [f"{TARGET}/{n}" for n in range(targets)]}]
+def prometheus_config(targets, rules):
+    static_configs = [{"targets": [f"{TARGET}/{n}" for n in range(targets)]}]
     return {
         "scrape_configs": [
             {
                 "job_name": "a",
                 "metrics_path": "/probe",
-                "static_configs": static,
+                "static_configs": static_configs,
                 "relabel_configs": rules,
             }
         ]
     }
 
 
-class Bounds(FleetCase):
+class ResourceLimits(FleetCase):
     def setUp(self):
         super().setUp()
-        self.open()
-        resource.prlimit(self.plane.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+        self.start_control_plane()
+        resource.prlimit(self.control_plane.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
 
     def upload(self, kind, document):
         files = [
@@ -44,26 +44,30 @@ class Bounds(FleetCase):
         )
         return status, body.decode()
 
-    def test_upload_that_grows_ends_only_its_own_process(self):
-        double = {"source_labels": ["a", "job"], "target_label": "a", "replacement": "$1$1"}
-        copies = [{"source_labels": ["a"], "target_label": f"__copy_{n}"} for n in range(200)]
-        status, body = self.upload("blackbox", job(2_000, [double] * 11 + copies))
+    def test_expanding_upload_only_kills_import_process(self):
+        doubling_rule = {"source_labels": ["a", "job"], "target_label": "a", "replacement": "$1$1"}
+        copy_rules = [{"source_labels": ["a"], "target_label": f"__copy_{n}"} for n in range(200)]
+        status, body = self.upload(
+            "blackbox", prometheus_config(2_000, [doubling_rule] * 11 + copy_rules)
+        )
         self.assertEqual(status, 422, body[:300])
         self.assertIn("too large to upload", body)
-        tasks = Path(f"/proc/{self.plane.pid}/task").glob("*/children")
-        self.assertEqual(self.upload("gatus", gatus("[STATUS] == 200"))[0], 200)
+        tasks = Path(f"/proc/{self.control_plane.pid}/task").glob("*/children")
+        self.assertEqual(self.upload("gatus", gatus_config("[STATUS] == 200"))[0], 200)
         self.assertEqual("".join(task.read_text() for task in tasks), "")
 
     def test_long_path_and_doubling_labels_are_left_out(self):
-        status, body = self.upload("gatus", gatus("[BODY]" + ".a" * 50_000 + " == 1"))
+        status, body = self.upload("gatus", gatus_config("[BODY]" + ".a" * 50_000 + " == 1"))
         self.assertEqual((status, len(json.loads(body)["left_out"]) > 0), (200, True))
         status, body = self.upload(
             "blackbox",
-            job(1, [{"action": "labelmap", "replacement": f"${{1}}_{n}"} for n in range(40)]),
+            prometheus_config(
+                1, [{"action": "labelmap", "replacement": f"${{1}}_{n}"} for n in range(40)]
+            ),
         )
         self.assertEqual((status, json.loads(body)["resources"]), (200, []))
 
-    def test_secret_that_is_named_too_often_is_refused(self):
+    def test_too_many_secret_references_are_rejected(self):
         self.api.create("secrets", {"name": "K", "value": "k" * 16_000, "hosts": ["127.0.0.1"]})
         steps = [
             {"name": f"s{n}", "method": "POST", "path": "/", "body": "{{secret.K}}" * 3_500}

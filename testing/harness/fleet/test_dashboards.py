@@ -1,4 +1,4 @@
-"""Each query of deploy/grafana has an answer in a Prometheus that scrapes a running installation."""
+"""Tests the queries in deploy/grafana against a Prometheus that scrapes a real installation."""
 
 import json
 import math
@@ -11,99 +11,123 @@ from harness.addresses import free_address
 from harness.api import Api
 from harness.clock import wait_for
 
-from .browser import ROOT
-from .case import DEADLINE, FleetCase
-from .edge import DOMAIN, Authority, Edge, Treatment
+from .case import REPO_ROOT, FleetCase
+from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer
 
 DASHBOARDS = [
-    json.loads(file.read_text()) for file in sorted((ROOT / "deploy/grafana").glob("*.json"))
+    json.loads(file.read_text()) for file in sorted((REPO_ROOT / "deploy/grafana").glob("*.json"))
 ]
-BUILT_IN = {"__rate_interval": "5m", "__range": "6h"}
-ONE_TEAM = {"label": "label_team", "value": "payments"}
+BUILT_IN_VARIABLES = {"__rate_interval": "5m", "__range": "6h"}
+TEAM_FILTER = {"label": "label_team", "value": "payments"}
 
 
 def expressions(panel):
     yield from (target["expr"] for target in panel.get("targets", []))
-    for inner in panel.get("panels", []):
-        yield from expressions(inner)
+    for child in panel.get("panels", []):
+        yield from expressions(child)
 
 
-def queries(chosen):
-    """Those of all panels and variables. A variable that is not chosen has its default."""
+def dashboard_queries(overrides):
+    """Yields every panel and variable query. Variables not in `overrides` use their defaults."""
     for dashboard in DASHBOARDS:
-        variables = [one for one in dashboard["templating"]["list"] if one["type"] == "query"]
-        defaults = {one["name"]: one.get("allValue", one["current"]["value"]) for one in variables}
-        for query in [*(one["query"]["query"] for one in variables), *expressions(dashboard)]:
-            yield Template(query).substitute(BUILT_IN | defaults | chosen)
+        variables = [
+            variable for variable in dashboard["templating"]["list"] if variable["type"] == "query"
+        ]
+        defaults = {
+            variable["name"]: variable.get("allValue", variable["current"]["value"])
+            for variable in variables
+        }
+        for query in [
+            *(variable["query"]["query"] for variable in variables),
+            *expressions(dashboard),
+        ]:
+            yield Template(query).substitute(BUILT_IN_VARIABLES | defaults | overrides)
 
 
 class Dashboards(FleetCase):
     def start_prometheus(self, agent):
-        """With the jobs of docs/operations/monitoring.md."""
-        own = {
+        """Starts Prometheus with the scrape jobs from docs/operations/monitoring.md."""
+        service_job = {
             "job_name": "hyperverge",
-            "static_configs": [{"targets": [self.site.address, agent.settings["server.listen"]]}],
+            "static_configs": [
+                {"targets": [self.installation.address, agent.settings["server.listen"]]}
+            ],
         }
-        probes = {
+        probe_job = {
             "job_name": "hyperverge-probes",
             "metrics_path": "/api/v1/metrics/probes",
             "authorization": {"credentials": self.api.token},
-            "static_configs": [{"targets": [self.site.address]}],
+            "static_configs": [{"targets": [self.installation.address]}],
         }
-        config, self.prometheus = self.folder / "prometheus.yml", Api(free_address(self.host))
+        config = self.folder / "prometheus.yml"
+        self.prometheus = Api(free_address(self.host))
         config.write_text(
-            json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": [own, probes]})
+            json.dumps(
+                {"global": {"scrape_interval": "1s"}, "scrape_configs": [service_job, probe_job]}
+            )
         )
+
         files = [f"--config.file={config}", f"--storage.tsdb.path={self.folder}/series"]
-        self.site.spawn(
+        self.installation.spawn(
             ["prometheus", *files, f"--web.listen-address={self.prometheus.address}"],
             "prometheus.log",
         )
 
-    def ask(self, query):
-        """The options of a variable, or the labels of the series that have a number."""
+    def run_query(self, query):
+        """Returns the options for a variable query, or else the labels of each finite series."""
         if variable := re.fullmatch(r"label_(?:names|values)\((.+?)(?:, (\w+))?\)", query):
             path = f"label/{variable[2]}/values" if variable[2] else "labels"
             return self.prometheus.call("GET", f"{path}?{urlencode({'match[]': variable[1]})}")[
                 "data"
             ]
-        found = self.prometheus.call("GET", f"query?{urlencode({'query': query})}")["data"][
+        results = self.prometheus.call("GET", f"query?{urlencode({'query': query})}")["data"][
             "result"
         ]
-        return [one["metric"] for one in found if math.isfinite(float(one["value"][1]))]
+        return [series["metric"] for series in results if math.isfinite(float(series["value"][1]))]
 
-    def test_each_query_has_an_answer(self):
-        self.open()
-        authority, edge = (
-            Authority(self.folder),
-            Edge(self.enterContext(ExitStack()), self.host, dns_port=0),
-        )
-        edge.clients[self.host] = Treatment(self.host, authority.issue("shop", 90))
+    def test_all_dashboard_queries_return_data(self):
+        self.start_control_plane()
+        authority = CertificateAuthority(self.folder)
+        edge = EdgeServer(self.enterContext(ExitStack()), self.host, dns_port=0)
+        edge.clients[self.host] = ClientProfile(self.host, authority.issue("shop", 90))
         self.start_prometheus(
-            self.site.connect_agent("eu-west", {"tls.ca_file": str(authority.pem)})
+            self.installation.connect_agent(
+                "eu-west", {"tls.ca_file": str(authority.certificate_path)}
+            )
         )
-        self.target = self.site.servers.listen(self.host, self.answer, b'{"orders": 42}')
+
+        self.target = self.installation.servers.listen(
+            self.host, self.handle_request, b'{"orders": 42}'
+        )
         team = {"labels": {"team": "payments"}}
-        self.monitor(
+        self.create_monitor(
             "tls",
             kind="tls",
             target=f"{self.host}:{edge.port}",
             tls={"server_name": f"www.{DOMAIN}"},
             **team,
         )
-        self.monitor("failing", notify=["hook"], **team)
+        self.create_monitor("failing", notify=["hook"], **team)
+
         for name in ("payments", "other-team"):
-            self.monitor(name, labels={"team": name}, measure={"orders": "response.json().orders"})
+            self.create_monitor(
+                name, labels={"team": name}, measure={"orders": "response.json().orders"}
+            )
             self.api.create("objectives", {"name": name, "labels": {"team": name}, "target": 99.9})
-        wait_for("Prometheus", lambda: self.prometheus.accepts("/-/ready"), DEADLINE)
+        wait_for("Prometheus", lambda: self.prometheus.accepts("/-/ready"))
         # A rate needs a sample from before the notification.
-        wait_for("the first scrape", lambda: self.ask("hyperverge_build_info"), DEADLINE)
+        wait_for("the first scrape", lambda: self.run_query("hyperverge_build_info"))
+
         self.failing.add("failing")
 
-        for query in [*queries({}), *queries(ONE_TEAM)]:
-            # A fallback must not answer in place of the series.
-            strict = query.removesuffix(" or vector(0)")
-            wait_for(f"an answer to {strict}", lambda strict=strict: self.ask(strict), DEADLINE)
-        for query in queries(ONE_TEAM):
+        for query in [*dashboard_queries({}), *dashboard_queries(TEAM_FILTER)]:
+            # Remove the default value, which would hide a missing series.
+            bare_query = query.removesuffix(" or vector(0)")
+            wait_for(
+                f"an answer to {bare_query}",
+                lambda bare_query=bare_query: self.run_query(bare_query),
+            )
+
+        for query in dashboard_queries(TEAM_FILTER):
             if not query.endswith(", label_team)"):
-                self.assertNotIn("other-team", str(self.ask(query)), query)
+                self.assertNotIn("other-team", str(self.run_query(query)), query)

@@ -9,15 +9,14 @@ import pytest
 from harness.clock import sleep, to_text, wait_for
 from harness.programs import Agent
 
-from .case import DEADLINE
-from .fallback_case import PLANTED, FallbackCase
-from .routers import HOST, Chain, ip, open_host
+from .fallback_case import CANARY_SECRET, FallbackCase
+from .routers import HOST, RouterChain, ip, open_host
 
 
 def holds_credentials(agent: Agent) -> bool:
     try:
         return any(
-            PLANTED.encode() in path.read_bytes()
+            CANARY_SECRET.encode() in path.read_bytes()
             for path in agent.state.rglob("*")
             if path.is_file()
         )
@@ -32,10 +31,10 @@ class Fallback(FallbackCase):
 
     def setUp(self) -> None:
         open_host()
-        self.network = Chain(self.enterContext(ExitStack()), 1, length=0).agent
+        self.network = RouterChain(self.enterContext(ExitStack()), 1, length=0).agent
         super().setUp()
-        self.prepare()
-        self.agent = self.site.connect_agent("remote", prefix=self.network.prefix)
+        self.start_with_cli()
+        self.agent = self.installation.connect_agent("remote", prefix=self.network.prefix)
         self.add_channels()
 
     @pytest.mark.slow
@@ -48,10 +47,11 @@ class Fallback(FallbackCase):
                 "ends_at": to_text(time.time() + 900),
             },
         )
-        shop = self.monitor("shop", timeout="5s", interval="5s")
-        self.monitor("silenced")
-        self.wait_until_covered(2)
-        with self.site.control_plane_absent(kill=True):
+        shop = self.create_monitor("shop", timeout="5s", interval="5s")
+        self.create_monitor("silenced")
+        self.wait_for_fallback_coverage(2)
+
+        with self.installation.control_plane_absent(kill=True):
             down_at = time.time()
             self.failing |= {"shop", "silenced"}
             sleep(15)
@@ -60,7 +60,7 @@ class Fallback(FallbackCase):
             self.expect_alert(down_at, "1 of 1 monitor is failing from remote: shop (HTTP 500).")
             self.agent.shut_down()
         self.agent.start()
-        self.expect_closing_message()
+        self.expect_recovery_message()
 
         def timelines() -> str:
             return str(
@@ -71,19 +71,17 @@ class Fallback(FallbackCase):
             )
 
         wait_for(
-            "the timeline",
-            lambda: "remote sent a fallback message to pagerduty" in timelines(),
-            DEADLINE,
+            "the timeline", lambda: "remote sent a fallback message to pagerduty" in timelines()
         )
         self.wait_for_notification("shop")
 
     def test_credentials_only_reach_the_chosen_regions(self) -> None:
-        other = self.site.connect_agent("other", {"egress.allow": []})
-        self.wait_until_covered(0)
+        other = self.installation.connect_agent("other", {"egress.allow": []})
+        self.wait_for_fallback_coverage(0)
         self.assertEqual([holds_credentials(self.agent), holds_credentials(other)], [True, False])
-        self.assertRegex(
-            self.shell("hyperverge channels test pagerduty").stdout, r"from remote \(.*\): received"
-        )
+        stdout = self.shell("hyperverge channels test pagerduty").stdout
+        self.assertRegex(stdout, r"from remote \(.*\): received")
+
         actions = sorted(
             json.loads(request.body)["event_action"] for request in self.received["pagerduty"]
         )
@@ -96,45 +94,39 @@ class Fallback(FallbackCase):
         self.assertEqual(self.api.call("GET", "channels/ntfy")["fallback"]["regions"], ["remote"])
 
         self.shell("hyperverge channels edit webhook --fallback-region other")
-        self.assertRegex(
-            self.shell("hyperverge channels test webhook", code=8).stdout,
-            "from other .*egress policy",
-        )
-        self.assertRegex(
-            self.shell("hyperverge channels fallback").stdout, "webhook +other .* failing"
-        )
-        shown = [
+        stdout = self.shell("hyperverge channels test webhook", code=8).stdout
+        self.assertRegex(stdout, "from other .*egress policy")
+        stdout = self.shell("hyperverge channels fallback").stdout
+        self.assertRegex(stdout, "webhook +other .* failing")
+
+        responses = [
             json.dumps(self.api.call("GET", path))
             for path in ("fallback", "channels", "audit-log", "agents")
         ]
         self.shell("hyperverge channels edit webhook --no-fallback")
-        wait_for("the credentials to be withdrawn", lambda: not holds_credentials(other), DEADLINE)
+        wait_for("the credentials to be withdrawn", lambda: not holds_credentials(other))
 
-        self.assertIn(
-            "held this channel's credentials",
-            self.shell(f"hyperverge agents revoke {self.agent.id}").stderr,
-        )
-        wait_for(
-            "the credentials to be deleted", lambda: not holds_credentials(self.agent), DEADLINE
-        )
-        self.assertNotIn(PLANTED, "".join(shown))
+        stderr = self.shell(f"hyperverge agents revoke {self.agent.id}").stderr
+        self.assertIn("held this channel's credentials", stderr)
+        wait_for("the credentials to be deleted", lambda: not holds_credentials(self.agent))
+        self.assertNotIn(CANARY_SECRET, "".join(responses))
         for path in [*self.folder.glob("*.log"), *self.folder.glob("control-plane.db*")]:
-            self.assertFalse(PLANTED.encode() in path.read_bytes(), path)
+            self.assertFalse(CANARY_SECRET.encode() in path.read_bytes(), path)
 
     @pytest.mark.campaign
-    def test_long_restarts_and_blocked_udp_send_nothing(self) -> None:
-        self.monitor("shop")
-        self.wait_until_covered(1)
+    def test_restarts_and_blocked_udp_send_nothing(self) -> None:
+        self.create_monitor("shop")
+        self.wait_for_fallback_coverage(1)
         for kill in (False, True):
-            with self.site.control_plane_absent(kill):
+            with self.installation.control_plane_absent(kill):
                 sleep(15)
-            self.expect_silence()
+            self.expect_no_messages()
         ip("rule add ipproto udp blackhole", prefix=self.network.prefix)
-        self.expect_silence()
+        self.expect_no_messages()
         self.assertEqual(self.agent.status()["transport"], "websocket")
 
     @pytest.mark.campaign
-    def test_long_ten_thousand_failures_are_one_message(self) -> None:
+    def test_ten_thousand_failures_are_one_message(self) -> None:
         targets = [f"http://127.1.{number % 200}.1:9/" for number in range(10_000)]
         monitors = [
             {"kind": "Monitor", "name": f"api-{number}", "target": url}
@@ -144,10 +136,11 @@ class Fallback(FallbackCase):
             self.api.call(
                 "POST", "apply", {"source": "test", "resources": monitors[start : start + 1_000]}
             )
-        self.wait_until_covered(len(monitors))
+        self.wait_for_fallback_coverage(len(monitors))
+
         # Each monitor fails twice at the default interval.
         sleep(120)
-        with self.site.control_plane_absent(kill=True):
+        with self.installation.control_plane_absent(kill=True):
             self.expect_alert(time.time(), "10000 of 10000 monitors are failing")
             sleep(30)
-        self.expect_closing_message()
+        self.expect_recovery_message()

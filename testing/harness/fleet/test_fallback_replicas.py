@@ -1,4 +1,4 @@
-"""Fallback alerts with PostgreSQL. Only the campaign runs these cases, which need a released version in RELEASED_BIN."""
+"""Tests fallback alerts on PostgreSQL. RELEASED_BIN must point to a release's binaries."""
 
 import os
 import time
@@ -11,7 +11,7 @@ from harness.addresses import free_address
 from harness.clock import wait_for
 from harness.database import scratch_database
 
-from .case import DEADLINE, PROGRAMS
+from .case import BIN_DIR
 from .fallback_case import FallbackCase
 from .proxies import Relay
 
@@ -28,23 +28,27 @@ class FallbackReplicas(FallbackCase):
         relay = Relay((self.database.hostname, self.database.port))
         self.addCleanup(relay.server.close)
         relay.is_open.set()
-        login = self.database.netloc.rpartition("@")[0]
-        self.open(
-            {"database.url": self.database._replace(netloc=f"{login}@{relay.address}").geturl()}
+        credentials = self.database.netloc.rpartition("@")[0]
+        self.start_control_plane(
+            {
+                "database.url": self.database._replace(
+                    netloc=f"{credentials}@{relay.address}"
+                ).geturl()
+            }
         )
+
         for _ in range(2):
-            self.site.connect_agent("remote")
+            self.installation.connect_agent("remote")
         self.add_channels()
-        self.wait_until_covered(0, agents=2)
+        self.wait_for_fallback_coverage(0, agents=2)
 
         relay.is_open.clear()
         self.expect_alert(time.time(), "no monitors to report")
         relay.is_open.set()
-        self.expect_closing_message()
+        self.expect_recovery_message()
         wait_for(
             "the reports",
-            lambda: all(len(channel["messages"]) == 2 for channel in self.status()),
-            DEADLINE,
+            lambda: all(len(channel["messages"]) == 2 for channel in self.fallback_channels()),
         )
 
     def test_rolling_upgrade_sends_nothing_and_released_agents_keep_reporting(self) -> None:
@@ -52,27 +56,33 @@ class FallbackReplicas(FallbackCase):
         address = free_address(self.host)
         settings = {
             "database.url": self.database.geturl(),
-            "link.advertise": [self.site.address, address],
+            "link.advertise": [self.installation.address, address],
         }
-        replica = self.site.new_control_plane(address, settings)
+        replica = self.installation.new_control_plane(address, settings)
         replica.path = released_bin_dir / replica.path.name
         replica.start_and_wait()
-        self.open(settings)
-        released_agent = self.site.enrol_agent("remote")
+        self.start_control_plane(settings)
+
+        released_agent = self.installation.enrol_agent("remote")
         released_agent.path = released_bin_dir / released_agent.path.name
         released_agent.start()
-        monitor = self.monitor("shop")
+        monitor = self.create_monitor("shop")
         self.add_channels()
-        self.flows(monitor, 30, "the released agent reports")
-        self.assertEqual([agent["state"] for agent in self.status()[0]["agents"]], ["unsupported"])
+        self.wait_for_new_result(monitor, 30, "the released agent reports")
+        self.assertEqual(
+            [agent["state"] for agent in self.fallback_channels()[0]["agents"]], ["unsupported"]
+        )
 
         replica.shut_down()
-        self.site.connect_agent("remote")
-        wait_for("the plan", lambda: all(channel["working"] for channel in self.status()), DEADLINE)
+        self.installation.connect_agent("remote")
+        wait_for(
+            "the plan", lambda: all(channel["working"] for channel in self.fallback_channels())
+        )
+
         replica.start_and_wait()
-        with self.site.control_plane_absent(kill=False):
-            self.expect_silence()
+        with self.installation.control_plane_absent(kill=False):
+            self.expect_no_messages()
         replica.shut_down()
-        replica.path = PROGRAMS / replica.path.name
+        replica.path = BIN_DIR / replica.path.name
         replica.start_and_wait()
-        self.expect_silence()
+        self.expect_no_messages()

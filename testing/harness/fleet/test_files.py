@@ -1,4 +1,4 @@
-"""Properties of `apply`, `export` and `validate`, with drawn files."""
+"""Tests `apply`, `export` and `validate` with randomly generated files."""
 
 import json
 import os
@@ -13,51 +13,53 @@ import jsonschema
 
 from harness.clock import to_text
 
-from .case import DEADLINE, IS_CAMPAIGN, PROGRAMS, FleetCase
-from .files import ADDRESS, resources
+from .case import BIN_DIR, IS_CAMPAIGN, TIMEOUT, FleetCase
+from .files import UNUSED_ADDRESS, random_resources
 
 SEED = int(os.environ.get("HYPERVERGE_TEST_SEED", "1"))
-MONITORS, ROUNDS = (1100, 200) if IS_CAMPAIGN else (40, 20)
+MONITOR_COUNT = 1100 if IS_CAMPAIGN else 40
+ROUNDS = 200 if IS_CAMPAIGN else 20
 DAY = 86_400
-LISTS = ("monitors", "channels", "routes", "maintenance-windows", "status-pages")
+COLLECTIONS = ("monitors", "channels", "routes", "maintenance-windows", "status-pages")
 
 
 class Files(FleetCase):
     def setUp(self):
         super().setUp()
-        self.draw, self.environment = random.Random(SEED), {}
+        self.rng = random.Random(SEED)
+        self.environment = {}
         self.repository = self.folder / "repository"
         (self.repository / ".git").mkdir(parents=True)
 
-    def open(self, settings=None):
-        super().open(settings)
+    def start_control_plane(self, settings=None):
+        super().start_control_plane(settings)
         self.api.call("DELETE", f"channels/{self.api.items('channels')[0]['id']}")
         self.use_role("admin")
 
     def use_role(self, role):
         token = self.api.call("POST", "api-tokens", {"name": role, "role": role})["token"]
         self.environment = {
-            "HYPERVERGE_URL": f"http://{self.site.address}",
+            "HYPERVERGE_URL": f"http://{self.installation.address}",
             "HYPERVERGE_TOKEN": token,
         }
 
-    def call(self, *arguments, codes=(0,), **variables):
+    def run_cli(self, *arguments, codes=(0,), **variables):
         environment = {"HOME": str(self.folder)} | self.environment | variables
         options = {
             "stdin": subprocess.DEVNULL,
             "capture_output": True,
             "text": True,
-            "timeout": DEADLINE,
+            "timeout": TIMEOUT,
         }
-        done = subprocess.run(
-            [PROGRAMS / "hyperverge", *arguments],
+        completed = subprocess.run(
+            [BIN_DIR / "hyperverge", *arguments],
             env=environment,
             cwd=self.repository,
             check=False,
             **options,
         )
-        self.assertIn(done.returncode, codes, done.stdout[-1000:] + done.stderr)
-        return done
+        self.assertIn(completed.returncode, codes, completed.stdout[-1000:] + completed.stderr)
+        return completed
 
     def write(self, name, content):
         path = self.repository / name
@@ -65,130 +67,144 @@ class Files(FleetCase):
         path.write_text(content if isinstance(content, str) else json.dumps(content, indent=1))
         return name
 
-    def apply(self, path, *flags, **more):
+    def apply(self, path, *flags, **options):
         return json.loads(
-            self.call("apply", "-f", path, "--yes", "--prune", "-o", "json", *flags, **more).stdout
+            self.run_cli(
+                "apply", "-f", path, "--yes", "--prune", "-o", "json", *flags, **options
+            ).stdout
         )
 
     def revisions(self):
-        return {one["id"]: one["revision"] for name in LISTS for one in self.api.items(name)}
+        return {
+            item["id"]: item["revision"] for name in COLLECTIONS for item in self.api.items(name)
+        }
 
-    def test_second_apply_changes_nothing_also_a_month_later(self):
-        self.open()
-        drawn = resources(self.draw, "a", MONITORS)
-        soon = {
+    def test_second_apply_changes_nothing_even_a_month_later(self):
+        self.start_control_plane()
+        resources = random_resources(self.rng, "a", MONITOR_COUNT)
+        tomorrow = {
             "starts_at": to_text(time.time() + DAY),
             "ends_at": to_text(time.time() + DAY + 3600),
         }
-        window = {"kind": "MaintenanceWindow", "matchers": {"monitors": "*"}} | soon
-        drawn += [
+        window = {"kind": "MaintenanceWindow", "matchers": {"monitors": "*"}} | tomorrow
+        resources += [
             window | {"name": "once"},
             window | {"name": "daily", "repeats": {"time_zone": "UTC"}},
         ]
-        path = self.write("all.json", drawn)
+        path = self.write("all.json", resources)
         self.assertTrue(self.apply(path)["applied"])
-        before, nothing = self.revisions(), {"applied": True, "unchanged": len(drawn), "items": []}
-        self.assertEqual((self.apply(path), self.revisions()), (nothing, before))
-        self.plane.stop(kill=False)
+
+        before = self.revisions()
+        no_changes = {"applied": True, "unchanged": len(resources), "items": []}
+        self.assertEqual((self.apply(path), self.revisions()), (no_changes, before))
+
+        self.control_plane.stop(kill=False)
         [library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
         with patch.dict(
             os.environ, LD_PRELOAD=str(library), FAKETIME="+31d", FAKETIME_DONT_FAKE_MONOTONIC="1"
         ):
-            self.plane.start_and_wait()
+            self.control_plane.start_and_wait()
         self.api.log_in()
-        self.assertNotIn("name: once", self.call("export").stdout, "the window is over")
-        before = self.revisions()
-        self.call("diff", "-f", path, "--prune")
-        self.assertEqual((self.apply(path), self.revisions()), (nothing, before))
+        self.assertNotIn("name: once", self.run_cli("export").stdout, "the window is over")
 
-    def test_export_applies_to_an_empty_installation_and_exports_the_same(self):
-        self.open()
-        self.apply(self.write("all.json", resources(self.draw, "a", MONITORS)))
-        exported = self.call("export").stdout
-        self.call("export", "--into", "exported")
-        self.call("diff", "-f", "exported", "--prune")
+        before = self.revisions()
+        self.run_cli("diff", "-f", path, "--prune")
+        self.assertEqual((self.apply(path), self.revisions()), (no_changes, before))
+
+    def test_export_round_trips_through_empty_installation(self):
+        self.start_control_plane()
+        self.apply(self.write("all.json", random_resources(self.rng, "a", MONITOR_COUNT)))
+        exported = self.run_cli("export").stdout
+        self.run_cli("export", "--into", "exported")
+        self.run_cli("diff", "-f", "exported", "--prune")
         self.assertNotRegex(
             exported,
             r"(?m)^(source|id|revision|updated_at|enabled|regions):|^---\n(?!kind: \w+\nname:)",
         )
-        self.plane.stop(kill=False)
-        self.open({"database.url": f"sqlite://{self.folder}/empty.db"})
+
+        self.control_plane.stop(kill=False)
+        self.start_control_plane({"database.url": f"sqlite://{self.folder}/empty.db"})
         self.apply(self.write("exported.yaml", exported))
-        self.assertEqual(self.call("export").stdout, exported)
+        self.assertEqual(self.run_cli("export").stdout, exported)
 
     def test_source_changes_only_its_own_resources(self):
-        self.open()
-        owned = {}
+        self.start_control_plane()
+        source_by_name = {}
         for _ in range(ROUNDS):
-            source, takes_over = self.draw.choice("abc"), self.draw.random() < 0.2
-            names = self.draw.sample("klmnopqr", self.draw.randint(1, 3))
+            source = self.rng.choice("abc")
+            takes_over = self.rng.random() < 0.2
+            names = self.rng.sample("klmnopqr", self.rng.randint(1, 3))
             path = self.write(
                 "all.json",
                 [
-                    {"kind": "Monitor", "name": name, "target": f"http://{ADDRESS}/{source}"}
+                    {"kind": "Monitor", "name": name, "target": f"http://{UNUSED_ADDRESS}/{source}"}
                     for name in names
                 ],
             )
-            is_refused = not takes_over and any(owned.get(name, source) != source for name in names)
-            flags = ["--source", source, *["--take-over"] * takes_over]
-            self.assertEqual(
-                self.apply(path, *flags, codes=[5 if is_refused else 0])["applied"], not is_refused
+            is_rejected = not takes_over and any(
+                source_by_name.get(name, source) != source for name in names
             )
-            if not is_refused:
-                owned = {
-                    name: owner for name, owner in owned.items() if owner != source
+            flags = ["--source", source]
+            if takes_over:
+                flags.append("--take-over")
+            self.assertEqual(
+                self.apply(path, *flags, codes=[5 if is_rejected else 0])["applied"],
+                not is_rejected,
+            )
+            if not is_rejected:
+                source_by_name = {
+                    name: owner for name, owner in source_by_name.items() if owner != source
                 } | dict.fromkeys(names, source)
             stored = {
-                one["name"]: (one["source"], one["target"][-1])
-                for one in self.api.items("monitors")
+                monitor["name"]: (monitor["source"], monitor["target"][-1])
+                for monitor in self.api.items("monitors")
             }
-            self.assertEqual(stored, {name: (owner, owner) for name, owner in owned.items()})
-        source = next(iter(owned.values()))
-        self.call("sources", "rename", source, "renamed")
-        self.assertRegex(
-            self.call("sources", "list").stdout, rf"renamed +{list(owned.values()).count(source)}"
-        )
+            self.assertEqual(
+                stored, {name: (owner, owner) for name, owner in source_by_name.items()}
+            )
 
-    def test_diff_names_adoption_and_a_folder_that_was_not_read(self):
-        self.open()
-        self.monitor("a")
+        source = next(iter(source_by_name.values()))
+        self.run_cli("sources", "rename", source, "renamed")
+        stdout = self.run_cli("sources", "list").stdout
+        self.assertRegex(stdout, rf"renamed +{list(source_by_name.values()).count(source)}")
+
+    def test_diff_warns_about_adoption_and_unread_directories(self):
+        self.start_control_plane()
+        self.create_monitor("a")
         for name in "ab":
             self.write(
                 f"{name}/one.json",
-                {"kind": "Monitor", "name": name, "target": f"http://{ADDRESS}/"},
+                {"kind": "Monitor", "name": name, "target": f"http://{UNUSED_ADDRESS}/"},
             )
-        self.assertIn(
-            "will now be managed as code (repository)",
-            self.call("apply", "-f", "a", "--yes").stdout,
-        )
-        self.assertIn(
-            "Warning: this resource may be defined in a,",
-            self.call("diff", "-f", "b", "--prune", codes=[7]).stdout,
-        )
-        refused = self.call("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
-        self.assertNotIn("created", refused.stdout)
-        self.assertIn("--take-over", refused.stderr)
+        stdout = self.run_cli("apply", "-f", "a", "--yes").stdout
+        self.assertIn("will now be managed as code (repository)", stdout)
+        stdout = self.run_cli("diff", "-f", "b", "--prune", codes=[7]).stdout
+        self.assertIn("Warning: this resource may be defined in a,", stdout)
+
+        rejected = self.run_cli("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
+        self.assertNotIn("created", rejected.stdout)
+        self.assertIn("--take-over", rejected.stderr)
 
     def test_strict_apply_rejects_manual_resources_and_stale_revisions(self) -> None:
-        self.open()
-        self.monitor("manual")
-        self.monitor("unrelated")
-        manual = {"kind": "Monitor", "name": "manual", "target": f"http://{ADDRESS}/"}
+        self.start_control_plane()
+        self.create_monitor("manual")
+        self.create_monitor("unrelated")
+        manual = {"kind": "Monitor", "name": "manual", "target": f"http://{UNUSED_ADDRESS}/"}
         self.write(
             "a.json",
             {
                 "kind": "Channel",
                 "name": "hook",
                 "type": "webhook",
-                "config": {"url": f"http://{self.site.webhook}/"},
+                "config": {"url": f"http://{self.installation.webhook}/"},
             },
         )
         self.write("b.json", manual)
+
         before = self.revisions()
-        self.assertRegex(
-            self.call("diff", "-f", ".", "--strict", codes=[5]).stderr,
-            r"b.json:1: manual name.*--take-over",
-        )
+        stderr = self.run_cli("diff", "-f", ".", "--strict", codes=[5]).stderr
+        self.assertRegex(stderr, r"b.json:1: manual name.*--take-over")
+
         [rejected] = self.apply(".", "--strict", codes=[5])["items"]
         self.assertEqual(
             (rejected["name"], rejected["action"], self.revisions()), ("manual", "refused", before)
@@ -199,23 +215,23 @@ class Files(FleetCase):
             self.apply(".", "--strict", "--take-over"),
             "it would reveal the webhook's secret",
         )
+
         for command, source, names in [
             ("monitors", "repository", ["manual"]),
             ("channels", "repository", ["hook"]),
             ("channels", "other", []),
         ]:
-            items = json.loads(self.call(command, "list", "--source", source, "--json").stdout)[
+            items = json.loads(self.run_cli(command, "list", "--source", source, "--json").stdout)[
                 "items"
             ]
             self.assertEqual([item["name"] for item in items], names)
 
         self.write("b.json", manual | {"revision": 1})
-        self.assertIn(
-            "b.json:1: manual", self.call("apply", "-f", ".", "--strict", "--yes", codes=[5]).stderr
-        )
+        stderr = self.run_cli("apply", "-f", ".", "--strict", "--yes", codes=[5]).stderr
+        self.assertIn("b.json:1: manual", stderr)
 
     def test_export_keeps_windows_that_share_a_name(self) -> None:
-        self.open()
+        self.start_control_plane()
         window = {
             "kind": "MaintenanceWindow",
             "name": "deploy",
@@ -223,7 +239,7 @@ class Files(FleetCase):
         }
         self.apply(self.write("window.json", window | {"ends_at": to_text(time.time() + 3600)}))
         for team, duration in [("b", "2h"), ("b", "4h"), ("c", "3h")]:
-            created = self.call(
+            created = self.run_cli(
                 "maintenance", "create", "deploy", "--label", f"team={team}", "--for", duration
             )
             self.assertRegex(created.stderr, f"Warning: .*{created.stdout.split()[0]}")
@@ -235,76 +251,85 @@ class Files(FleetCase):
             }
 
         before = schedules()
-        self.call("export", "--into", "exported")
-        self.call("validate", "-f", "exported")
+        self.run_cli("export", "--into", "exported")
+        self.run_cli("validate", "-f", "exported")
         self.apply("exported")
         self.assertEqual(schedules(), before)
-        self.call("diff", "-f", "exported", "--prune")
+        self.run_cli("diff", "-f", "exported", "--prune")
 
-    def test_repositories_with_one_name_keep_their_own_resources(self):
-        self.open()
+    def test_repositories_with_same_name_keep_separate_resources(self):
+        self.start_control_plane()
 
-        def apply(remote, name, **more):
+        def apply(remote, name, **options):
             self.write(".git/config", f'[remote "origin"]\n\turl = {remote}\n')
             return self.apply(
                 self.write(
-                    "all.json", {"kind": "Monitor", "name": name, "target": f"http://{ADDRESS}/"}
+                    "all.json",
+                    {"kind": "Monitor", "name": name, "target": f"http://{UNUSED_ADDRESS}/"},
                 ),
-                **more,
+                **options,
             )
 
         apply("git@git.test:shop/ops/monitoring.git", "a")
         apply("git@git.test:search/ops/monitoring.git", "b")
-        [refused] = apply("git@git.test:search/ops/monitoring.git", "a", codes=[5])["items"]
-        self.assertIn("managed by the repository shop/ops/monitoring", refused["errors"][0]["rule"])
+        [rejected] = apply("git@git.test:search/ops/monitoring.git", "a", codes=[5])["items"]
+        self.assertIn(
+            "managed by the repository shop/ops/monitoring", rejected["errors"][0]["rule"]
+        )
+
         apply("https://git.test/Shop/ops/monitoring", "c")
         self.assertEqual(
-            {one["name"]: one["source"] for one in self.api.items("monitors")},
+            {monitor["name"]: monitor["source"] for monitor in self.api.items("monitors")},
             {"b": "monitoring", "c": "monitoring"},
         )
 
-    def test_second_export_names_the_files_of_deleted_resources(self):
-        self.open()
-        ids = [self.monitor(name) for name in "ab"]
-        self.assertEqual(self.call("export", "--into", "out").stderr, "")
+    def test_second_export_reports_files_of_deleted_resources(self):
+        self.start_control_plane()
+        ids = [self.create_monitor(name) for name in "ab"]
+        self.assertEqual(self.run_cli("export", "--into", "out").stderr, "")
+
         self.write("out/monitors/_defaults.yaml", "kind: Defaults")
-        for one, named in zip(ids, (["a"], ["a", "b"]), strict=True):
-            self.api.call("DELETE", f"monitors/{one}")
+        for monitor_id, expected_names in zip(ids, (["a"], ["a", "b"]), strict=True):
+            self.api.call("DELETE", f"monitors/{monitor_id}")
             self.assertEqual(
                 re.findall(
                     r"out/monitors/(\w+).yaml is not part",
-                    self.call("export", "--into", "out").stderr,
+                    self.run_cli("export", "--into", "out").stderr,
                 ),
-                named,
+                expected_names,
             )
 
     def test_malformed_file_is_invalid_input(self):
-        shop = f"kind: Monitor\nname: shop\ntarget: http://{ADDRESS}/\n"
+        shop = f"kind: Monitor\nname: shop\ntarget: http://{UNUSED_ADDRESS}/\n"
         report = json.loads(
-            self.call("validate", "-f", self.write("a.yaml", shop), "-o", "json").stdout
+            self.run_cli("validate", "-f", self.write("a.yaml", shop), "-o", "json").stdout
         )
         self.assertEqual(report, {"valid": True, "resources": 1, "errors": []})
+
         for line, cause in [
             ("name: again", "duplicate mapping key `name`"),
             ("notify: [a", "bracket"),
             ("intervall: 5", "known field"),
         ]:
-            done = self.call(
+            completed = self.run_cli(
                 "validate", "-f", self.write("a.yaml", shop + line), "-o", "json", codes=[5]
             )
-            report = json.loads(done.stdout)
+            report = json.loads(completed.stdout)
             self.assertFalse(report["valid"])
             self.assertRegex(report["errors"][0]["field"], r"^a.yaml:\d")
             self.assertIn(cause, report["errors"][0]["rule"])
-        refused = self.call("apply", "-f", self.write("a.yaml", shop + "name: again"), codes=[5])
-        self.assertNotIn("DuplicateKeyPolicy", refused.stderr)
 
-    def test_viewer_compares_without_the_variables(self):
-        self.open()
+        rejected = self.run_cli(
+            "apply", "-f", self.write("a.yaml", shop + "name: again"), codes=[5]
+        )
+        self.assertNotIn("DuplicateKeyPolicy", rejected.stderr)
+
+    def test_viewer_can_diff_with_unset_variables(self):
+        self.start_control_plane()
         shop = {
             "kind": "Monitor",
             "name": "shop",
-            "target": f"http://{ADDRESS}/",
+            "target": f"http://{UNUSED_ADDRESS}/",
             "http": {"auth": {"bearer": "${KEY}"}},
         }
         hook = {
@@ -315,12 +340,14 @@ class Files(FleetCase):
         }
         secret = {"kind": "Secret", "name": "KEY", "hosts": "127.0.0.1", "value": "${KEY}"}
         path = self.write("all.json", [shop, hook, secret])
-        self.apply(path, KEY="correct-horse", HOOK=f"http://{self.site.webhook}/services/key")
-        self.use_role("viewer")
-        self.assertIn("variable KEY is not set", self.call("diff", "-f", path, codes=[1]).stderr)
-        self.assertIn(
-            "not compared: HOOK, KEY", self.call("diff", "-f", path, "--allow-unset", KEY="").stderr
+        self.apply(
+            path, KEY="correct-horse", HOOK=f"http://{self.installation.webhook}/services/key"
         )
+        self.use_role("viewer")
+        self.assertIn("variable KEY is not set", self.run_cli("diff", "-f", path, codes=[1]).stderr)
+        stderr = self.run_cli("diff", "-f", path, "--allow-unset", KEY="").stderr
+        self.assertIn("not compared: HOOK, KEY", stderr)
+
         self.write(
             path,
             [
@@ -330,17 +357,19 @@ class Files(FleetCase):
                 secret,
             ],
         )
+
         changes = json.loads(
-            self.call("diff", "-f", path, "--allow-unset", "--json", codes=[7]).stdout
+            self.run_cli("diff", "-f", path, "--allow-unset", "--json", codes=[7]).stdout
         )["items"]
         self.assertEqual(
-            {one["name"]: one["action"] for one in changes}, {"shop": "changed", "new": "created"}
+            {change["name"]: change["action"] for change in changes},
+            {"shop": "changed", "new": "created"},
         )
 
-    def test_schema_and_validate_accept_offline_what_apply_accepts(self):
-        schema = json.loads(self.call("schema").stdout)
+    def test_schema_and_validate_agree_with_apply(self):
+        schema = json.loads(self.run_cli("schema").stdout)
         jsonschema.Draft202012Validator.check_schema(schema)
-        editor = jsonschema.Draft202012Validator(schema)
+        validator = jsonschema.Draft202012Validator(schema)
         defaults = {
             "kind": "defaults",
             "monitor": {"timeout": "${WAIT:-5s}", "enabled": "${ON:-true}"},
@@ -356,31 +385,32 @@ class Files(FleetCase):
             "kind": "Secret",
             "name": "HOOK",
             "hosts": "127.0.0.1",
-            "value": f"http://{self.site.webhook}/hook",
+            "value": f"http://{self.installation.webhook}/hook",
         }
-        drawn = [
-            *resources(self.draw, "a", MONITORS),
+        resources = [
+            *random_resources(self.rng, "a", MONITOR_COUNT),
             hook,
             secret,
             {"kind": "Route", "name": "b", "renamed_from": "c"},
         ]
-        for name, content in {"_defaults.json": defaults, "all.json": drawn}.items():
+
+        for name, content in {"_defaults.json": defaults, "all.json": resources}.items():
             self.write(name, content)
-            editor.validate(content)
-        self.call("validate", "-f", ".")
-        self.open()
+            validator.validate(content)
+
+        self.run_cli("validate", "-f", ".")
+        self.start_control_plane()
         self.apply(".")
-        shop = {"kind": "monitor", "name": "shop", "target": f"http://{ADDRESS}/"}
-        for wrong in (
+        shop = {"kind": "monitor", "name": "shop", "target": f"http://{UNUSED_ADDRESS}/"}
+        for invalid_fields in (
             {"intervall": 5},
             {"type": "htp"},
             {"kind": "Page"},
             {"http": {"redirects": "many"}},
             {"enabled": "x"},
         ):
-            path = self.write("wrong.json", [shop | wrong])
-            self.assertFalse(editor.is_valid([shop | wrong]), wrong)
+            path = self.write("wrong.json", [shop | invalid_fields])
+            self.assertFalse(validator.is_valid([shop | invalid_fields]), invalid_fields)
             for command in ("validate", "diff"):
-                self.assertIn(
-                    "wrong.json:2: shop", self.call(command, "-f", path, codes=[5]).stderr
-                )
+                stderr = self.run_cli(command, "-f", path, codes=[5]).stderr
+                self.assertIn("wrong.json:2: shop", stderr)

@@ -1,4 +1,4 @@
-"""A control plane below a path, its backup on standard output, and HTTPS and backups on PostgreSQL."""
+"""Tests base paths, backups to stdout, and HTTPS and backups with PostgreSQL."""
 
 import json
 import os
@@ -11,21 +11,24 @@ from harness.api import OWNER
 from harness.clock import wait_for
 from harness.database import scratch_database
 
-from .case import DEADLINE, PROGRAMS, FleetCase
+from .case import BIN_DIR, TIMEOUT, FleetCase
 
 HEADERS = {"content-type": "application/json", "x-forwarded-for": "192.0.2.1"}
 
 
 class Hosting(FleetCase):
     def request(self, path, body=None):
-        connection = HTTPConnection(self.site.address)
+        connection = HTTPConnection(self.installation.address)
         self.addCleanup(connection.close)
         connection.request("POST" if body else "GET", path, body, HEADERS)
         return connection.getresponse()
 
-    def test_everything_works_below_the_path_of_public_url(self):
-        self.open({"server.public_url": f"http://{self.site.address}/ops/hv"})
+    def test_console_api_and_agents_work_under_base_path(self):
+        self.start_control_plane(
+            {"server.public_url": f"http://{self.installation.address}/ops/hv"}
+        )
         self.assertEqual(self.request("/ops/hv").getheader("location"), "/ops/hv/ui/")
+
         files = re.findall(
             r'(?:src|href)="([^"]+)"', self.request("/ops/hv/ui/regions").read().decode()
         )
@@ -36,6 +39,7 @@ class Hosting(FleetCase):
         self.assertIn(
             b'href="/ops/hv/status/pages.css"', self.request("/ops/hv/status/none").read()
         )
+
         login = self.request("/ops/hv/api/v1/auth/login", json.dumps(OWNER | {"cookie": True}))
         self.assertIn("Path=/ops/hv/api/v1/auth;", login.getheader("set-cookie"))
         statuses = [
@@ -43,32 +47,35 @@ class Hosting(FleetCase):
             for path in ("/metrics", "//metrics", "/ops/hv/metrics", "/ops/hvx/ready")
         ]
         self.assertEqual(statuses, [200, 404, 404, 404])
-        agent = self.site.connect_agent("here", {"link.transport": "websocket"})
-        self.flows(self.monitor("shop"), 10, "a result")
-        self.assertEqual(agent.status()["address"], f"http://{self.site.address}/ops/hv")
+
+        agent = self.installation.connect_agent("here", {"link.transport": "websocket"})
+        self.wait_for_new_result(self.create_monitor("shop"), 10, "a result")
+        self.assertEqual(agent.status()["address"], f"http://{self.installation.address}/ops/hv")
 
     def test_backup_on_standard_output_can_be_restored(self):
-        self.open()
-        self.monitor("shop")
-        program, config = PROGRAMS / "hyperverge-control-plane", ["--config", self.plane.config]
+        self.start_control_plane()
+        self.create_monitor("shop")
+        program = BIN_DIR / "hyperverge-control-plane"
+        config = ["--config", self.control_plane.config]
         environment = {
             "PATH": os.environ["PATH"],
             "HYPERVERGE_BACKUP_PASSPHRASE": "a passphrase that is long enough",
         }
-        made = subprocess.run(
+        backup = subprocess.run(
             [program, "backup", "-", *config], env=environment, capture_output=True, check=True
         )
-        self.assertIn(b"standard output: database and keys", made.stderr)
+        self.assertIn(b"standard output: database and keys", backup.stderr)
         self.assertEqual(list(self.folder.glob("*backup*")), [])
-        (self.folder / "copy").write_bytes(made.stdout)
-        self.monitor("later")
-        self.plane.stop(kill=False)
+
+        (self.folder / "copy").write_bytes(backup.stdout)
+        self.create_monitor("later")
+        self.control_plane.stop(kill=False)
         subprocess.run(
             [program, "restore", self.folder / "copy", "--replace", *config],
             env=environment,
             check=True,
         )
-        self.plane.start_and_wait()
+        self.control_plane.start_and_wait()
         self.api.log_in()
         self.assertEqual([monitor["name"] for monitor in self.api.items("monitors")], ["shop"])
 
@@ -91,15 +98,13 @@ class HostingOnPostgres(FleetCase):
             "acme.https_listen": free_address(self.host),
             "acme.http_listen": "",
         }
-        self.open(settings)
-        second = self.site.new_control_plane(free_address(self.host), settings)
-        self.assertIn(
-            "supports only one API replica", second.run("serve", code=1, seconds=DEADLINE)
-        )
-        self.assertTrue(self.plane.is_ready())
+        self.start_control_plane(settings)
+        second = self.installation.new_control_plane(free_address(self.host), settings)
+        self.assertIn("supports only one API replica", second.run("serve", code=1, seconds=TIMEOUT))
+        self.assertTrue(self.control_plane.is_ready())
 
-    def test_scheduled_backup_says_that_it_has_only_the_keys(self) -> None:
-        self.open(
+    def test_scheduled_backup_warns_that_it_only_contains_keys(self) -> None:
+        self.start_control_plane(
             {
                 **self.database,
                 "backup.passphrase": "a passphrase that is long enough",
@@ -108,12 +113,12 @@ class HostingOnPostgres(FleetCase):
         )
         wait_for(
             "a backup",
-            lambda: "keys only; back up PostgreSQL" in self.plane.log.read_text(),
-            DEADLINE,
+            lambda: "keys only; back up PostgreSQL" in self.control_plane.log.read_text(),
         )
-        self.assertNotIn("warning", self.plane.run("backup", self.folder / "manual"))
-        self.plane.shut_down()
+        self.assertNotIn("warning", self.control_plane.run("backup", self.folder / "manual"))
 
-        self.plane.configure({"keys.dir": str(self.folder / "restored-keys")})
-        self.plane.run("restore", max(self.folder.glob("*.backup")))
-        self.plane.start_and_wait()
+        self.control_plane.shut_down()
+
+        self.control_plane.configure({"keys.dir": str(self.folder / "restored-keys")})
+        self.control_plane.run("restore", max(self.folder.glob("*.backup")))
+        self.control_plane.start_and_wait()

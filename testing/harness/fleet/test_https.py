@@ -12,10 +12,11 @@ import pytest
 
 from harness.clock import wait_for
 
-from .case import DEADLINE, FleetCase
+from .case import TIMEOUT, FleetCase
 from .pebble import Pebble
 
-DOMAIN, PAGE_DOMAIN = "monitor.example.test", "status.example.test"
+DOMAIN = "monitor.example.test"
+PAGE_DOMAIN = "status.example.test"
 CLOSED_PORT = 9
 
 
@@ -24,12 +25,12 @@ class Https(FleetCase):
     def setUp(self) -> None:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         super().setUp()
-        self.ca = Pebble(self.site)
-        self.plane.configure(self.ca.settings)
+        self.ca = Pebble(self.installation)
+        self.control_plane.configure(self.ca.settings)
 
     def connect(self, domain: str) -> ssl.SSLSocket:
-        return self.ca.trust.wrap_socket(
-            socket.create_connection((self.host, 443), DEADLINE), server_hostname=domain
+        return self.ca.tls_context.wrap_socket(
+            socket.create_connection((self.host, 443), TIMEOUT), server_hostname=domain
         )
 
     def certificate(self, domain: str = DOMAIN) -> bytes | None:
@@ -41,7 +42,7 @@ class Https(FleetCase):
             return None
 
     def wait_for_certificate(self, domain: str = DOMAIN) -> None:
-        wait_for(f"a certificate for {domain}", lambda: bool(self.certificate(domain)), DEADLINE)
+        wait_for(f"a certificate for {domain}", lambda: bool(self.certificate(domain)))
 
     def get(self, url: str) -> HTTPResponse:
         parts = urlsplit(url)
@@ -57,53 +58,53 @@ class Https(FleetCase):
             "status-pages", {"name": name, "title": name, "host": domain, "published": True}
         )
 
-    def test_switch_keeps_pings_and_agents_and_restart_needs_no_order(self) -> None:
+    def test_enabling_https_keeps_clients_working_and_restart_reuses_certificate(self) -> None:
         self.ca.start(http_port=CLOSED_PORT)
-        self.open()
-        self.site.connect_agent("here", {"link.transport": "websocket"})
-        shop = self.monitor("shop")
+        self.start_control_plane()
+        self.installation.connect_agent("here", {"link.transport": "websocket"})
+        shop = self.create_monitor("shop")
         job = self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
-        old_ping = self.api.call("GET", f"monitors/{job}/heartbeat")["url"]
+        old_ping_url = self.api.call("GET", f"monitors/{job}/heartbeat")["url"]
         self.add_page("unlisted", "unlisted.example.test")
 
-        with self.site.control_plane_absent(kill=False):
-            self.plane.configure({"acme.domain": DOMAIN, "server.page_hosts": [PAGE_DOMAIN]})
+        with self.installation.control_plane_absent(kill=False):
+            self.control_plane.configure(
+                {"acme.domain": DOMAIN, "server.page_hosts": [PAGE_DOMAIN]}
+            )
         self.wait_for_certificate()
-        path = urlsplit(old_ping).path
+
+        path = urlsplit(old_ping_url).path
         self.assertEqual(
             self.api.call("GET", f"monitors/{job}/heartbeat")["url"], f"https://{DOMAIN}{path}"
         )
-        for url in (old_ping, f"https://{DOMAIN}{path}", f"http://{DOMAIN}{path}"):
+        for url in (old_ping_url, f"https://{DOMAIN}{path}", f"http://{DOMAIN}{path}"):
             self.assertEqual(self.get(url).status, 200, url)
-        for url in (f"http://{DOMAIN}/ui/", f"http://old-name:{urlsplit(old_ping).port}/ui/"):
+        for url in (f"http://{DOMAIN}/ui/", f"http://old-name:{urlsplit(old_ping_url).port}/ui/"):
             self.assertEqual(self.get(url).getheader("location"), f"https://{DOMAIN}/ui/")
         self.assertEqual(self.get(f"https://{DOMAIN}/metrics").status, 404)
 
         certificate = self.certificate()
-        with self.site.control_plane_absent(kill=True):
+        with self.installation.control_plane_absent(kill=True):
             pass
         self.assertEqual(self.certificate(), certificate)
+
         self.add_page("storefront", PAGE_DOMAIN)
         self.wait_for_certificate(PAGE_DOMAIN)
-        wait_for(
-            "the page",
-            lambda: b"storefront" in self.get(f"https://{PAGE_DOMAIN}/").read(),
-            DEADLINE,
-        )
-        self.flows(shop, 20, "results after the switch")
+        wait_for("the page", lambda: b"storefront" in self.get(f"https://{PAGE_DOMAIN}/").read())
+        self.wait_for_new_result(shop, 20, "results after the switch")
         self.assertEqual(self.ca.order_count(), 2)
 
     @pytest.mark.slow
     def test_certificate_is_renewed_and_failed_renewal_alerts(self) -> None:
         self.ca.start(lifetime=12)
-        self.open({"acme.domain": DOMAIN})
-        seen: set[bytes | None] = set()
+        self.start_control_plane({"acme.domain": DOMAIN})
+        certificates: set[bytes | None] = set()
 
         def is_renewed() -> bool:
-            seen.add(self.certificate())
-            return len(seen - {None}) > 1
+            certificates.add(self.certificate())
+            return len(certificates - {None}) > 1
 
-        wait_for("a renewal", is_renewed, DEADLINE)
+        wait_for("a renewal", is_renewed)
         self.ca.stop()
         self.wait_for_notification(f"failed to renew the HTTPS certificate for {DOMAIN}")
         self.assertEqual(self.api.metric("hyperverge_acme_domains_failing"), 1)
@@ -113,17 +114,18 @@ class Https(FleetCase):
         self.assertIsNotNone(self.certificate())
 
     def test_unreachable_ca_leaves_http_working_and_port_80_is_enough(self) -> None:
-        self.open()
+        self.start_control_plane()
         job = self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
-        with self.site.control_plane_absent(kill=False):
-            self.plane.configure({"acme.domain": DOMAIN})
+        with self.installation.control_plane_absent(kill=False):
+            self.control_plane.configure({"acme.domain": DOMAIN})
         self.wait_for_notification("the CA is unreachable")
         self.assertIn(
-            f"http://{self.site.address}/", self.api.call("GET", f"monitors/{job}/heartbeat")["url"]
+            f"http://{self.installation.address}/",
+            self.api.call("GET", f"monitors/{job}/heartbeat")["url"],
         )
 
         self.ca.start(tls_port=CLOSED_PORT)
-        os.kill(self.plane.pid, signal.SIGHUP)
+        os.kill(self.control_plane.pid, signal.SIGHUP)
         self.wait_for_certificate()
-        self.assertIn("could not validate the domain", self.plane.log.read_text())
+        self.assertIn("could not validate the domain", self.control_plane.log.read_text())
         self.wait_for_notification("is valid until")

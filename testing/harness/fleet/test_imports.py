@@ -1,4 +1,4 @@
-"""Imported monitors judge local targets as the real blackbox_exporter does."""
+"""Tests that imported monitors produce the same results as a real blackbox_exporter."""
 
 import json
 import os
@@ -15,13 +15,13 @@ from harness.addresses import free_address
 from harness.api import Api
 from harness.clock import wait_for
 
-from .case import DEADLINE, PROGRAMS, FleetCase
+from .case import BIN_DIR, TIMEOUT, FleetCase
 
-JSON_TYPE = {"header": "Content-Type", "regexp": "json"}
-DEBUG = {"header": "X-Debug", "regexp": "."}
-INSECURE = {"tls_config": {"insecure_skip_verify": True}}
-# The options of a module of the prober `http`, and its targets.
-HTTP = {
+JSON_HEADER_MATCH = {"header": "Content-Type", "regexp": "json"}
+DEBUG_HEADER_MATCH = {"header": "X-Debug", "regexp": "."}
+SKIP_TLS_VERIFY = {"tls_config": {"insecure_skip_verify": True}}
+# Maps each module name to its prober options and its targets.
+HTTP_MODULES = {
     "plain": (
         {},
         ["{web}/", "http://{web}/503", "http://{web}/302", "https://{secure}/", "http://{closed}/"],
@@ -32,21 +32,21 @@ HTTP = {
     ),
     "wanted": ({"fail_if_body_not_matches_regexp": ["re.dy"]}, ["{web}/", "{web}/json"]),
     "forbidden": ({"fail_if_body_matches_regexp": ["(?i)READY"]}, ["{web}/", "{web}/json"]),
-    "header": ({"fail_if_header_not_matches": [JSON_TYPE]}, ["{web}/", "{web}/json"]),
+    "header": ({"fail_if_header_not_matches": [JSON_HEADER_MATCH]}, ["{web}/", "{web}/json"]),
     "no-header": (
-        {"fail_if_header_matches": [DEBUG | {"allow_missing": True}]},
+        {"fail_if_header_matches": [DEBUG_HEADER_MATCH | {"allow_missing": True}]},
         ["{web}/", "{web}/json"],
     ),
-    "other-header": ({"fail_if_header_matches": [DEBUG]}, ["{web}/", "{web}/json"]),
-    "secure": ({"fail_if_not_ssl": True} | INSECURE, ["{web}/", "https://{secure}/json"]),
-    "not-secure": ({"fail_if_ssl": True} | INSECURE, ["{web}/", "https://{secure}/json"]),
+    "other-header": ({"fail_if_header_matches": [DEBUG_HEADER_MATCH]}, ["{web}/", "{web}/json"]),
+    "secure": ({"fail_if_not_ssl": True} | SKIP_TLS_VERIFY, ["{web}/", "https://{secure}/json"]),
+    "not-secure": ({"fail_if_ssl": True} | SKIP_TLS_VERIFY, ["{web}/", "https://{secure}/json"]),
     "version": ({"valid_http_versions": ["HTTP/1.1", "HTTP/2.0"]}, ["{web}/", "{web}/old"]),
     "bearer": ({"authorization": {"credentials": "made-up"}}, ["{web}/private"]),
     "basic": ({"basic_auth": {"username": "a", "password": "made-up"}}, ["{web}/private"]),
     "host": ({"headers": {"Host": "shop.example"}}, ["{web}/shop"]),
     "no-host": ({}, ["{web}/shop", "{web}/slow"]),
 }
-OTHERS = {
+TCP_MODULES = {
     "port": ("tcp", {}, ["{mail}", "{closed}"]),
     "greeting": (
         "tcp",
@@ -54,7 +54,7 @@ OTHERS = {
         ["{mail}"],
     ),
     "wrong-greeting": ("tcp", {"query_response": [{"expect": "^SSH-"}]}, ["{mail}"]),
-    "handshake": ("tcp", {"tls": True} | INSECURE, ["{secure}", "{mail}"]),
+    "handshake": ("tcp", {"tls": True} | SKIP_TLS_VERIFY, ["{secure}", "{mail}"]),
 }
 RECORD_RULES = [
     "fail_if_matches_regexp",
@@ -65,7 +65,7 @@ RECORD_RULES = [
 RECORD_PATTERNS = ["^a.example.\t.*\tIN\tA\t192", r"\.2$", "198"]
 
 
-class Web(BaseHTTPRequestHandler):
+class HttpHandler(BaseHTTPRequestHandler):
     def do_GET(self):
         is_allowed = {
             "/private": self.headers["Authorization"] == "Bearer made-up",
@@ -75,16 +75,18 @@ class Web(BaseHTTPRequestHandler):
             self.rfile.read(1)
             return
         self.protocol_version = "HTTP/1.0" if self.path == "/old" else "HTTP/1.1"
-        usual = 200 if is_allowed.get(self.path, True) else 403
-        self.send_response(int(self.path[1:]) if self.path[1:].isdigit() else usual)
+        default_status = 200 if is_allowed.get(self.path, True) else 403
+        self.send_response(int(self.path[1:]) if self.path[1:].isdigit() else default_status)
+
         body = b"{}" if self.path == "/json" else b"ready\n"
-        more = (
+        headers = (
             {"Content-Type": "application/json", "X-Debug": "1"}
             if self.path == "/json"
             else {"Location": "/"}
         )
-        for name, value in (more | {"Content-Length": len(body), "Connection": "close"}).items():
+        for name, value in (headers | {"Content-Length": len(body), "Connection": "close"}).items():
             self.send_header(name, value)
+
         self.end_headers()
         self.wfile.write(body)
 
@@ -92,29 +94,29 @@ class Web(BaseHTTPRequestHandler):
         pass
 
 
-class Mail(BaseRequestHandler):
+class SmtpHandler(BaseRequestHandler):
     def handle(self):
         self.request.sendall(b"220 here\r\n")
         self.request.sendall(b"250 " + self.request.recv(4096).strip() + b"\r\n")
 
 
-class Names(BaseRequestHandler):
-    """Answers each question with the records 192.0.2.1 and 192.0.2.2."""
+class DnsHandler(BaseRequestHandler):
+    """Responds to every query with the A records 192.0.2.1 and 192.0.2.2."""
 
     def handle(self):
-        message, channel = self.request
+        message, udp_socket = self.request
         question = message[12 : message.index(b"\0", 12) + 5]
         records = [
             struct.pack("!HHHIH", 0xC00C, 1, 1, 60, 4) + socket.inet_aton(f"192.0.2.{n}")
             for n in (1, 2)
         ]
         head = message[:2] + struct.pack("!5H", 0x8180, 1, len(records), 0, 0)
-        channel.sendto(head + question + b"".join(records), self.client_address)
+        udp_socket.sendto(head + question + b"".join(records), self.client_address)
 
 
-def cases():
-    """The prober, its options and the targets of each module."""
-    modules = {name: ("http", *case) for name, case in HTTP.items()} | OTHERS
+def blackbox_modules():
+    """Returns (prober, options, targets) by module name."""
+    modules = {name: ("http", *case) for name, case in HTTP_MODULES.items()} | TCP_MODULES
     for rule in RECORD_RULES:
         for number, pattern in enumerate(RECORD_PATTERNS):
             options = {
@@ -127,9 +129,10 @@ def cases():
 
 
 class Imports(FleetCase):
-    def serve(self, kind, handler, context=None):
-        server = kind((self.host, 0), handler)
-        server.daemon_threads, server.handle_error = True, lambda *_: None
+    def serve(self, server_class, handler, context=None):
+        server = server_class((self.host, 0), handler)
+        server.daemon_threads = True
+        server.handle_error = lambda *_: None
         if context:
             server.socket = context.wrap_socket(
                 server.socket, server_side=True, do_handshake_on_connect=False
@@ -150,40 +153,47 @@ class Imports(FleetCase):
             "/CN=a.example",
         ]
         subprocess.run([*request, "-keyout", pem, "-out", pem], check=True, capture_output=True)
+
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(pem)
         return {
-            "web": self.serve(ThreadingHTTPServer, Web),
-            "secure": self.serve(ThreadingHTTPServer, Web, context),
-            "mail": self.serve(ThreadingTCPServer, Mail),
-            "names": self.serve(UDPServer, Names),
+            "web": self.serve(ThreadingHTTPServer, HttpHandler),
+            "secure": self.serve(ThreadingHTTPServer, HttpHandler, context),
+            "mail": self.serve(ThreadingTCPServer, SmtpHandler),
+            "names": self.serve(UDPServer, DnsHandler),
             "closed": free_address(self.host),
         }
 
-    def cli(self, *arguments):
+    def run_cli(self, *arguments):
         settings = {
             "HOME": str(self.folder),
-            "HYPERVERGE_URL": f"http://{self.site.address}",
+            "HYPERVERGE_URL": f"http://{self.installation.address}",
             "HYPERVERGE_TOKEN": self.api.token,
         }
-        command = [PROGRAMS / "hyperverge", *arguments]
+        command = [BIN_DIR / "hyperverge", *arguments]
         return subprocess.run(
             command,
             env=os.environ | settings,
             capture_output=True,
             text=True,
             check=False,
-            timeout=DEADLINE,
+            timeout=TIMEOUT,
         )
 
     def write_configuration(self, addresses):
-        """Returns the folder of the files. The label `case` of each target is its query for the exporter."""
-        folder, modules, groups = self.folder / "old", {}, []
-        for name, (prober, options, targets) in cases().items():
+        """Writes the files to import, and returns their directory and the number of targets.
+
+        Each target's `case` label is the query string that probes it through the exporter.
+        """
+        folder = self.folder / "old"
+        modules = {}
+        groups = []
+        for name, (prober, options, targets) in blackbox_modules().items():
             modules[name] = {"prober": prober, "timeout": "3s", prober: options}
             for target in (target.format(**addresses) for target in targets):
                 case = urlencode({"module": name, "target": target}, safe=":/")
                 groups.append({"targets": [target], "labels": {"module": name, "case": case}})
+
         rules = [
             {"source_labels": [source], "target_label": f"__param_{name}"}
             for source, name in [("__address__", "target"), ("module", "module")]
@@ -196,6 +206,7 @@ class Imports(FleetCase):
         }
         prometheus = {"scrape_configs": [job | {"file_sd_configs": [{"files": ["targets.json"]}]}]}
         folder.mkdir()
+
         for name, content in (
             ("blackbox.yml", {"modules": modules}),
             ("prometheus.yml", prometheus),
@@ -205,50 +216,58 @@ class Imports(FleetCase):
         return folder, len(groups)
 
     def test_monitors_and_exporter_agree(self):
-        self.open()
-        old, count = self.write_configuration(self.start_targets())
+        self.start_control_plane()
+        source_path, count = self.write_configuration(self.start_targets())
         exporter = Api(free_address(self.host))
-        options = [f"--config.file={old}/blackbox.yml", f"--web.listen-address={exporter.address}"]
-        self.site.spawn(["prometheus-blackbox-exporter", *options], "exporter.log")
-        new = self.folder / "new"
+        options = [
+            f"--config.file={source_path}/blackbox.yml",
+            f"--web.listen-address={exporter.address}",
+        ]
+        self.installation.spawn(["prometheus-blackbox-exporter", *options], "exporter.log")
+        output_dir = self.folder / "new"
+
         for arguments in (
-            ("import", "blackbox", old, "--into", new),
-            ("apply", "-f", new, "--source", "old", "--yes"),
+            ("import", "blackbox", source_path, "--into", output_dir),
+            ("apply", "-f", output_dir, "--source", "old", "--yes"),
         ):
-            done = self.cli(*arguments)
-            self.assertEqual(done.returncode, 0, done.stderr)
-        self.site.connect_agent("here")
-        wait_for("the exporter", lambda: exporter.accepts("/-/healthy"), DEADLINE)
-        theirs, ours = {}, {}
+            completed = self.run_cli(*arguments)
+            self.assertEqual(completed.returncode, 0, completed.stderr)
+
+        self.installation.connect_agent("here")
+        wait_for("the exporter", lambda: exporter.accepts("/-/healthy"))
+        exporter_outcomes = {}
+        monitor_outcomes = {}
         for monitor in self.api.items("monitors"):
             case = monitor["labels"]["case"]
             self.assertTrue(monitor["enabled"], case)
-            theirs[case] = (
+            exporter_outcomes[case] = (
                 "ok"
                 if b"\nprobe_success 1" in exporter.exchange("GET", f"/probe?{case}")[1]
                 else "fail"
             )
-            wait_for(case, lambda monitor=monitor: self.results(monitor["id"]), DEADLINE)
-            ours[case] = self.results(monitor["id"])[0]["outcome"]
-        self.assertEqual(len(ours), count)
-        self.assertEqual(set(theirs.values()), {"ok", "fail"})
-        self.assertEqual(ours.items() - theirs.items(), set())
-        print(f"{count} targets, of which {list(theirs.values()).count('ok')} are up")
+            wait_for(case, lambda monitor=monitor: self.results(monitor["id"]))
+            monitor_outcomes[case] = self.results(monitor["id"])[0]["outcome"]
+        self.assertEqual(len(monitor_outcomes), count)
+        self.assertEqual(set(exporter_outcomes.values()), {"ok", "fail"})
+        self.assertEqual(monitor_outcomes.items() - exporter_outcomes.items(), set())
+        print(f"{count} targets, of which {list(exporter_outcomes.values()).count('ok')} are up")
 
-    def test_changed_file_is_named_and_empty_import_fails(self):
-        self.open()
-        old, new = self.folder / "gatus.yaml", self.folder / "new"
-        for path, is_named in ("a", False), ("a", False), ("b", True):
-            old.write_text(
+    def test_overwritten_file_is_reported_and_empty_import_fails(self):
+        self.start_control_plane()
+        source_path = self.folder / "gatus.yaml"
+        output_dir = self.folder / "new"
+        for path, expect_warning in ("a", False), ("a", False), ("b", True):
+            source_path.write_text(
                 json.dumps({"endpoints": [{"name": "shop", "url": f"http://{self.target}/{path}"}]})
             )
             self.assertEqual(
-                f"overwritten: {new}/shop.yaml"
-                in self.cli("import", "gatus", old, "--into", new).stderr,
-                is_named,
+                f"overwritten: {output_dir}/shop.yaml"
+                in self.run_cli("import", "gatus", source_path, "--into", output_dir).stderr,
+                expect_warning,
             )
-        old.write_text("web: { port: 8080 }")
-        for program in "gatus", "blackbox", "uptime-kuma":
-            done = self.cli("import", program, old)
-            self.assertEqual(done.returncode, 1)
-            self.assertIn("no importable monitors", done.stderr)
+
+        source_path.write_text("web: { port: 8080 }")
+        for source_format in "gatus", "blackbox", "uptime-kuma":
+            completed = self.run_cli("import", source_format, source_path)
+            self.assertEqual(completed.returncode, 1)
+            self.assertIn("no importable monitors", completed.stderr)

@@ -1,17 +1,19 @@
-"""An agent in a network namespace of its own."""
+"""Tests agent connections with blocked UDP, proxies and a small MTU."""
 
-import os
 import subprocess
+from contextlib import ExitStack
 
 import pytest
 
 from harness.addresses import free_address
-from harness.clock import wait_for
 
-from .case import DEADLINE, FleetCase, within
-from .proxies import nginx, tinyproxy
+from .case import FleetCase, wait_with_goal
+from .proxies import start_nginx, start_tinyproxy
+from .routers import Namespace, require_empty_namespace
 
-NEAR, AGENT, FAR = "10.8.0.1", "10.8.0.2", "10.9.0.1"
+REACHABLE_IP = "10.8.0.1"
+AGENT_IP = "10.8.0.2"
+UNREACHABLE_IP = "10.9.0.1"
 
 
 def ip(arguments, prefix=()):
@@ -20,89 +22,84 @@ def ip(arguments, prefix=()):
 
 @pytest.mark.namespace
 class Networks(FleetCase):
-    """The agent reaches NEAR. It has no route to FAR."""
+    """Runs the agent in its own network namespace, which has no route to `UNREACHABLE_IP`."""
 
-    host = NEAR
+    host = REACHABLE_IP
 
     def setUp(self):
-        links = subprocess.run(
-            ["ip", "-oneline", "link", "show", "up"], capture_output=True, text=True, check=True
-        )
-        self.assertLessEqual(
-            links.stdout.count("\n"), 1, "this must run in an empty network namespace"
-        )
-        holder = subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE)
-        self.addCleanup(holder.communicate)
-        namespace = f"/proc/{holder.pid}/ns/net"
-        wait_for(
-            "a namespace",
-            lambda: os.readlink(namespace) != os.readlink("/proc/self/ns/net"),
-            DEADLINE,
-        )
-        self.inside = ["nsenter", f"--net={namespace}"]
-        ip(f"link add near type veth peer name agent netns {holder.pid}")
+        require_empty_namespace()
+        namespace = Namespace(self.enterContext(ExitStack()))
+        self.agent_prefix = namespace.prefix
+
+        ip(f"link add near type veth peer name agent netns {namespace.pid}")
         self.addCleanup(ip, "link delete near")
         for command in (
-            f"address add {NEAR}/24 dev near",
-            f"address add {FAR}/32 dev near",
+            f"address add {REACHABLE_IP}/24 dev near",
+            f"address add {UNREACHABLE_IP}/32 dev near",
             "link set near up",
         ):
             ip(command)
-        for command in (f"address add {AGENT}/24 dev agent", "link set agent up", "link set lo up"):
-            ip(command, self.inside)
+
+        for command in (
+            f"address add {AGENT_IP}/24 dev agent",
+            "link set agent up",
+            "link set lo up",
+        ):
+            ip(command, self.agent_prefix)
+
         ip("link set lo up")
         super().setUp()
 
-    def start(self, what, settings=None, environment=()):
-        token, agent = (
-            self.site.token("here"),
-            self.site.new_agent(settings, [*self.inside, "env", *environment]),
-        )
-        monitor = self.monitor("shop")
+    def start_agent(self, description, settings=None, environment=()):
+        token = self.installation.token("here")
+        agent = self.installation.new_agent(settings, [*self.agent_prefix, "env", *environment])
+        monitor = self.create_monitor("shop")
 
-        def reports():
+        def enrol_and_check_reporting():
             if not hasattr(agent, "id"):
                 agent.enrol(token)
                 agent.start()
-            return self.site.shown(agent)["complete_through"]
+            return self.installation.shown(agent)["complete_through"]
 
-        within(f"{what}: enrolled and reporting", reports, 10)
-        self.flows(monitor, 10, "the first result")
+        wait_with_goal(f"{description}: enrolled and reporting", enrol_and_check_reporting, 10)
+        self.wait_for_new_result(monitor, 10, "the first result")
         return agent, monitor
 
     @pytest.mark.slow
-    def test_blocked_udp_falls_back_and_returns(self):
-        self.open()
+    def test_agent_uses_websocket_while_udp_is_blocked(self):
+        self.start_control_plane()
         ip("rule add ipproto udp blackhole")
-        agent, monitor = self.start("UDP is blocked")
+        agent, monitor = self.start_agent("UDP is blocked")
         self.assertEqual(agent.status()["transport"], "websocket")
-        self.assertRegex(
-            agent.call("doctor").stdout, r"warn udp .*\nok +websocket .*\nok +standing"
-        )
+        stdout = agent.call("doctor").stdout
+        self.assertRegex(stdout, r"warn udp .*\nok +websocket .*\nok +standing")
+
         ip("rule delete ipproto udp blackhole")
-        within("back to QUIC", lambda: agent.status()["transport"] == "quic", 20)
-        ip("rule add ipproto udp blackhole", self.inside)
-        self.flows(monitor, 20, "UDP is blocked later: results flow")
+        wait_with_goal("back to QUIC", lambda: agent.status()["transport"] == "quic", 20)
+        ip("rule add ipproto udp blackhole", self.agent_prefix)
+        self.wait_for_new_result(monitor, 20, "UDP is blocked later: results flow")
         self.assert_each_check_is_stored_once(monitor)
         self.assertEqual(self.notifications, [])
 
-    def test_only_a_proxy_and_nginx_lead_to_the_control_plane(self):
-        public = free_address(FAR)
-        self.open({"server.public_url": f"https://{public}", "link.advertise": [public]})
-        nginx(self.site, public, self.site.address)
-        proxy, log = tinyproxy(self.site, NEAR)
+    def test_agent_connects_through_proxy_and_nginx(self):
+        public_address = free_address(UNREACHABLE_IP)
+        self.start_control_plane(
+            {"server.public_url": f"https://{public_address}", "link.advertise": [public_address]}
+        )
+        start_nginx(self.installation, public_address, self.installation.address)
+        proxy, log = start_tinyproxy(self.installation, REACHABLE_IP)
         settings = {"egress.proxy": proxy}
-        agent, monitor = self.start(
+        agent, monitor = self.start_agent(
             "only a proxy", settings, [f"HTTPS_PROXY={proxy}", "NO_PROXY=", "no_proxy="]
         )
-        self.assertEqual(agent.status()["address"], f"https://{public}")
+        self.assertEqual(agent.status()["address"], f"https://{public_address}")
         self.assertIn(f"GET http://{self.target}/", log.read_text())
         self.assert_each_check_is_stored_once(monitor)
 
     @pytest.mark.campaign
-    def test_small_packets_carry_the_link(self):
+    def test_agent_connects_with_small_mtu(self):
         ip("link set near mtu 1200")
-        ip("link set agent mtu 1200", self.inside)
-        self.open()
-        _, monitor = self.start("MTU 1200")
+        ip("link set agent mtu 1200", self.agent_prefix)
+        self.start_control_plane()
+        _, monitor = self.start_agent("MTU 1200")
         self.assert_each_check_is_stored_once(monitor)

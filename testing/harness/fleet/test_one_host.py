@@ -1,4 +1,7 @@
-"""`hyperverge one-host`, and what a control plane gives a new host. `make campaign NAME=manual` installs it on real ones."""
+"""Tests `hyperverge one-host` and the agent install command.
+
+`make campaign NAME=manual` runs the same installation on fresh Debian hosts.
+"""
 
 import hashlib
 import json
@@ -13,27 +16,30 @@ from harness.api import OWNER
 from harness.clock import wait_for
 from harness.programs import environment
 
-from .case import DEADLINE, PROGRAMS, FleetCase
+from .case import BIN_DIR, TIMEOUT, FleetCase
 from .shell import ShellCase
-from .test_platforms import links
+from .test_platforms import service_link_variables
 
-DEB = "hyperverge-agent_1.0.0-1_amd64.deb"
+DEB_FILENAME = "hyperverge-agent_1.0.0-1_amd64.deb"
 JWT_SECRET = "planted " * 5
 
 
 class OneHost(FleetCase):
-    def start(self, settings="", agent_settings=""):
-        """Without further settings, the database and the agent's state are in `--data`."""
-        config, agent = self.folder / "one.toml", self.folder / "agent.toml"
+    def start_one_host(self, settings="", agent_settings=""):
+        """Starts `one-host`, which keeps the database and agent state in `--data` by default."""
+        config = self.folder / "one.toml"
+        agent = self.folder / "agent.toml"
         config.write_text(
-            f'server.listen = "{self.site.address}"\nlink.listen = "127.0.0.1:{self.site.address.split(":")[1]}"\n{settings}'
+            f'server.listen = "{self.installation.address}"\n'
+            f'link.listen = "127.0.0.1:{self.installation.address.split(":")[1]}"\n{settings}'
         )
         agent.write_text(
             'server.listen = "127.0.0.1:0"\ndomains.registries = ""\n' + agent_settings
         )
+
         self.log = self.folder / "one-host.log"
         command = [
-            PROGRAMS / "hyperverge",
+            BIN_DIR / "hyperverge",
             "one-host",
             "--data",
             self.folder / "data",
@@ -46,26 +52,26 @@ class OneHost(FleetCase):
             "HYPERVERGE_AGENT_EGRESS__ALLOW": "127.0.0.0/8",
             "JWT_SECRET": JWT_SECRET,
         }
-        variables |= links("HYPERVERGE", "HYPERVERGE_AGENT", "HYPERVERGE_AGENT_EU")
+        variables |= service_link_variables("HYPERVERGE", "HYPERVERGE_AGENT", "HYPERVERGE_AGENT_EU")
         with self.log.open("w") as log:
             process = self.enterContext(
                 subprocess.Popen(command, stdout=log, stderr=log, env=variables)
             )
         self.addCleanup(process.terminate)
-        wait_for("the control plane", lambda: self.api.accepts("/ready"), DEADLINE)
+        wait_for("the control plane", lambda: self.api.accepts("/ready"))
         return process
 
     def stop(self, process):
         process.terminate()
-        self.assertEqual(process.wait(DEADLINE), 0)
+        self.assertEqual(process.wait(TIMEOUT), 0)
 
-    def printed_code(self):
-        start = f"http://{self.site.address}/#setup="
-        wait_for("the printed address", lambda: start in self.log.read_text(), DEADLINE)
-        return self.log.read_text().split(start)[1].split()[0]
+    def read_setup_code(self):
+        url_prefix = f"http://{self.installation.address}/#setup="
+        wait_for("the printed address", lambda: url_prefix in self.log.read_text())
+        return self.log.read_text().split(url_prefix)[1].split()[0]
 
     def register(self, **code):
-        connection = HTTPConnection(self.site.address)
+        connection = HTTPConnection(self.installation.address)
         self.addCleanup(connection.close)
         headers = {"content-type": "application/json", "origin": "http://monitor.example.com:8000"}
         connection.request("POST", "/auth/register", json.dumps(OWNER | code), headers)
@@ -84,20 +90,21 @@ class OneHost(FleetCase):
         )
 
     def test_configured_database_and_state_directory_are_used(self):
-        process = self.start(
+        process = self.start_one_host(
             f'database.url = "sqlite://{self.folder}/other.db"',
             f'state_dir = "{self.folder}/state"',
         )
-        self.assertEqual(self.register(setup_code=self.printed_code()), 201)
+        self.assertEqual(self.register(setup_code=self.read_setup_code()), 201)
+
         self.api.log_in()
-        wait_for("the agent", (self.folder / "state/enrollment.json").exists, DEADLINE)
-        self.flows(self.monitor("shop"), 10, "a check by the local agent")
+        wait_for("the agent", (self.folder / "state/enrollment.json").exists)
+        self.wait_for_new_result(self.create_monitor("shop"), 10, "a check by the local agent")
         self.assertTrue((self.folder / "other.db").exists())
         self.assertEqual(os.listdir(self.folder / "data"), ["one-host"])
 
         self.stop(process)
         command = [
-            PROGRAMS / "hyperverge",
+            BIN_DIR / "hyperverge",
             "one-host",
             "--data",
             self.folder / "data",
@@ -113,24 +120,25 @@ class OneHost(FleetCase):
             | listeners
             | {"HYPERVERGE_AGENT_EGRES__ALLOW": "1", "WORKER_PORT": "1", "DATABASE_URL": ""}
         )
-        done = subprocess.run(
-            command, capture_output=True, text=True, env=variables, timeout=DEADLINE, check=False
+        completed = subprocess.run(
+            command, capture_output=True, text=True, env=variables, timeout=TIMEOUT, check=False
         )
+
         for message in (
             "keeps its database elsewhere",
             "agent cannot run checks",
             "HYPERVERGE_AGENT_EGRES__ALLOW",
             "WORKER_PORT is ignored",
         ):
-            self.assertIn(message, done.stdout + done.stderr)
+            self.assertIn(message, completed.stdout + completed.stderr)
         self.assertEqual(os.listdir(self.folder / "data"), ["one-host"])
 
-    def test_owner_needs_the_code_and_gets_an_agent(self):
-        process = self.start()
-        code = self.printed_code()
+    def test_registration_requires_setup_code_and_enrols_local_agent(self):
+        process = self.start_one_host()
+        code = self.read_setup_code()
         self.stop(process)
-        process = self.start()
-        self.assertEqual(self.printed_code(), code)
+        process = self.start_one_host()
+        self.assertEqual(self.read_setup_code(), code)
         self.assertTrue(self.api.call("GET", "auth/methods")["needs_setup_code"])
         self.assertEqual(
             [self.register(), self.register(setup_code=""), self.register(setup_code="0" * 32)],
@@ -141,10 +149,11 @@ class OneHost(FleetCase):
             [201, 403],
         )
         self.assertFalse(self.api.call("GET", "auth/methods")["needs_setup_code"])
+
         self.api.log_in()
-        wait_for("the agent", lambda: bool(self.api.items("agents")), DEADLINE)
-        monitor = self.monitor("shop")
-        self.flows(monitor, 10, "a check by the own agent")
+        wait_for("the agent", lambda: bool(self.api.items("agents")))
+        monitor = self.create_monitor("shop")
+        self.wait_for_new_result(monitor, 10, "a check by the local agent")
         self.assertEqual(
             sorted(os.listdir(self.folder / "data/one-host")), ["complete", "public-url"]
         )
@@ -152,19 +161,19 @@ class OneHost(FleetCase):
         agent = self.agent_pid(process)
         self.assertNotIn(b"planted", Path(f"/proc/{agent}/environ").read_bytes())
         os.kill(agent, signal.SIGKILL)
-        wait_for("its end", lambda: not Path(f"/proc/{agent}").exists(), DEADLINE)
-        self.flows(monitor, 15, "a check after the agent was killed")
+        wait_for("the agent to exit", lambda: not Path(f"/proc/{agent}").exists())
+        self.wait_for_new_result(monitor, 15, "a check after the agent was killed")
         self.assertIn(
             b"url='http://monitor.example.com:8000'",
             self.api.exchange("GET", "/install/agent.sh")[1],
         )
 
         self.stop(process)
-        self.start(
+        self.start_one_host(
             f'database.url = "sqlite://{self.folder}/other.db"',
             f'state_dir = "{self.folder}/state"',
         )
-        self.flows(monitor, 15, "a check after a restart")
+        self.wait_for_new_result(monitor, 15, "a check after a restart")
         for key in ("database.url", "state_dir"):
             self.assertIn(f"{key} is ignored", self.log.read_text())
         self.assertEqual([agent["region"] for agent in self.api.items("agents")], ["local"])
@@ -175,10 +184,10 @@ class OneHost(FleetCase):
             self.api.exchange("GET", "/install/agent.sh")[1],
         )
 
-    def administer(self, *arguments: str) -> str:
+    def run_admin_command(self, *arguments: str) -> str:
         database = f"database.url=sqlite://{self.folder}/data/control-plane.db"
         command = [
-            str(PROGRAMS / "hyperverge-control-plane"),
+            str(BIN_DIR / "hyperverge-control-plane"),
             *arguments,
             "--config",
             str(self.folder / "one.toml"),
@@ -189,80 +198,87 @@ class OneHost(FleetCase):
             "HYPERVERGE_BACKUP_PASSPHRASE": "correct horse battery staple",
             "JWT_SECRET": JWT_SECRET,
         }
-        done = subprocess.run(command, capture_output=True, text=True, env=variables, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
+        completed = subprocess.run(
+            command, capture_output=True, text=True, env=variables, check=False
+        )
+        self.assertEqual(completed.returncode, 0, completed.stdout + completed.stderr)
+        return completed.stdout
 
-    def test_own_agent_is_enrolled_again_after_older_keys_are_restored(self) -> None:
-        process = self.start()
-        self.assertEqual(self.register(setup_code=self.printed_code()), 201)
+    def test_local_agent_reenrols_after_older_keys_are_restored(self) -> None:
+        process = self.start_one_host()
+        self.assertEqual(self.register(setup_code=self.read_setup_code()), 201)
         self.api.log_in()
-        wait_for("the agent", lambda: bool(self.api.items("agents")), DEADLINE)
-        monitor = self.monitor("shop")
-        self.flows(monitor, DEADLINE, "a check by the own agent")
+        wait_for("the agent", lambda: bool(self.api.items("agents")))
+
+        monitor = self.create_monitor("shop")
+        self.wait_for_new_result(monitor, TIMEOUT, "a check by the local agent")
         backup = str(self.folder / "backup")
-        self.administer("backup", backup)
+        self.run_admin_command("backup", backup)
 
         enrolment = self.folder / "data/agent/enrollment.json"
         [old_key] = json.loads(enrolment.read_text())["link_keys"]
-        self.administer("keys", "rotate", "link")
+        self.run_admin_command("keys", "rotate", "link")
+        wait_for("the new key", lambda: json.loads(enrolment.read_text())["link_keys"] != [old_key])
+
+        self.run_admin_command("keys", "retire", "link", "--force")
         wait_for(
-            "the new key",
-            lambda: json.loads(enrolment.read_text())["link_keys"] != [old_key],
-            DEADLINE,
+            "the retirement", lambda: old_key not in json.loads(enrolment.read_text())["link_keys"]
         )
-        self.administer("keys", "retire", "link", "--force")
-        wait_for(
-            "the retirement",
-            lambda: old_key not in json.loads(enrolment.read_text())["link_keys"],
-            DEADLINE,
-        )
+
         self.stop(process)
 
-        self.assertIn("re-enrolled automatically", self.administer("restore", "--replace", backup))
-        self.start()
+        self.assertIn(
+            "re-enrolled automatically", self.run_admin_command("restore", "--replace", backup)
+        )
+
+        self.start_one_host()
         self.api.log_in()
-        self.flows(monitor, DEADLINE, "a check after the restore")
+        self.wait_for_new_result(monitor, TIMEOUT, "a check after the restore")
         self.assertEqual([agent["region"] for agent in self.api.items("agents")], ["local"])
 
 
-class Line(ShellCase):
-    def test_line_pins_the_script_and_the_script_pins_the_packages(self):
+class InstallCommand(ShellCase):
+    def test_install_command_verifies_script_and_package_checksums(self):
         packages = self.folder / "packages"
-        self.plane.configure({"server.agent_packages": str(packages)})
-        self.prepare()
-        self.assertIn(
-            "no agent packages", self.shell("hyperverge regions enrol east --line", 1).stderr
-        )
+        self.control_plane.configure({"server.agent_packages": str(packages)})
+        self.start_with_cli()
+        stderr = self.shell("hyperverge regions enrol east --line", 1).stderr
+        self.assertIn("no agent packages", stderr)
 
         packages.mkdir()
         content = os.urandom(200_000)
-        for name in (DEB, "notes.txt", "hyperverge-agent_$(id)_amd64.deb"):
+        for name in (DEB_FILENAME, "notes.txt", "hyperverge-agent_$(id)_amd64.deb"):
             (packages / name).write_bytes(content)
+
         script = self.api.exchange("GET", "/install/agent.sh")[1].decode()
-        self.assertIn(f"\npackages='{hashlib.sha256(content).hexdigest()}  {DEB}'\n", script)
-        self.assertEqual(self.api.exchange("GET", f"/install/{DEB}"), (200, content))
+        self.assertIn(
+            f"\npackages='{hashlib.sha256(content).hexdigest()}  {DEB_FILENAME}'\n", script
+        )
+        self.assertEqual(self.api.exchange("GET", f"/install/{DEB_FILENAME}"), (200, content))
         for name in ("notes.txt", "..%2Fcontrol-plane.db"):
             self.assertEqual(self.api.exchange("GET", f"/install/{name}")[0], 404)
 
-        done = self.shell("hyperverge regions enrol east --line")
-        self.assertIn("Other hosts cannot reach", done.stderr)
-        # With an unknown argument, the script ends before it touches this host.
-        line = f"TMPDIR=$PWD; export TMPDIR; {done.stdout.strip()} --nothing"
-        self.assertIn("Unknown argument", self.shell(line, 1).stderr)
-        (packages / DEB).write_bytes(b"changed")
-        refused = self.shell(line, 1)
-        self.assertIn("did NOT match", refused.stderr)
-        self.assertNotIn("Unknown argument", refused.stderr)
+        completed = self.shell("hyperverge regions enrol east --line")
+        self.assertIn("Other hosts cannot reach", completed.stderr)
+        # The unknown argument makes the script exit before it changes this host.
+        install_command = f"TMPDIR=$PWD; export TMPDIR; {completed.stdout.strip()} --nothing"
+        self.assertIn("Unknown argument", self.shell(install_command, 1).stderr)
+
+        (packages / DEB_FILENAME).write_bytes(b"changed")
+        rejected = self.shell(install_command, 1)
+        self.assertIn("did NOT match", rejected.stderr)
+        self.assertNotIn("Unknown argument", rejected.stderr)
 
         piped = self.shell("hyperverge regions enrol east")
         self.assertRegex(piped.stdout, r"\Ahvt1_\S+\n\Z")
         self.assertEqual(piped.stderr, "")
+
         terminal = pty.openpty()
-        for end in terminal:
-            self.addCleanup(os.close, end)
-        command = [PROGRAMS / "hyperverge", "regions", "enrol", "east"]
-        shown = subprocess.run(
+        for descriptor in terminal:
+            self.addCleanup(os.close, descriptor)
+
+        command = [BIN_DIR / "hyperverge", "regions", "enrol", "east"]
+        interactive = subprocess.run(
             command,
             stdout=terminal[1],
             stderr=subprocess.PIPE,
@@ -270,20 +286,22 @@ class Line(ShellCase):
             text=True,
             check=True,
         )
-        self.assertIn("sha256sum", shown.stderr)
+        self.assertIn("sha256sum", interactive.stderr)
 
 
 class FailedStart(FleetCase):
-    def test_failed_start_names_the_command_that_finds_the_cause(self):
-        self.plane.configure({"server.listen": "nowhere"})
-        self.assertIn("`hyperverge-control-plane check-config`", self.plane.run("serve", code=1))
+    def test_failed_start_suggests_diagnostic_command(self):
+        self.control_plane.configure({"server.listen": "nowhere"})
+        output = self.control_plane.run("serve", code=1)
+        self.assertIn("`hyperverge-control-plane check-config`", output)
+
         config = self.folder / "agent.toml"
         config.write_text(f'state_dir = "{self.folder}/agent"\n')
-        done = subprocess.run(
-            [PROGRAMS / "hyperverge-agent", "run", "--config", config],
+        completed = subprocess.run(
+            [BIN_DIR / "hyperverge-agent", "run", "--config", config],
             capture_output=True,
             text=True,
             env=environment(),
             check=False,
         )
-        self.assertIn("`hyperverge-agent doctor`", done.stdout)
+        self.assertIn("`hyperverge-agent doctor`", completed.stdout)

@@ -1,4 +1,4 @@
-"""The load that a target sees. Only the `pacing` campaign runs the long cases."""
+"""Tests the request rate that monitors cause at their target."""
 
 import os
 import time
@@ -11,60 +11,61 @@ import pytest
 from harness.clock import sleep, wait_for
 from harness.database import scratch_database
 
-from .case import DEADLINE, PROGRAMS, within
+from .case import BIN_DIR, TIMEOUT, wait_with_goal
 from .pacing_case import REGIONS, PacingCase
 
 
 class Pacing(PacingCase):
     def use_postgres(self):
         url = self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))
-        self.plane.configure({"database.url": url})
+        self.control_plane.configure({"database.url": url})
 
     def start_monitors(self, count, **fields):
-        self.start()
-        self.site.connect_agents(REGIONS)
+        self.start_servers()
+        self.installation.connect_agents(REGIONS)
         self.import_monitors(count, **fields)
 
     def check_now(self, monitor):
         return self.api.call("POST", f"monitors/{monitor}/check")
 
     @pytest.mark.slow
-    def test_on_demand_checks_take_turns(self):
+    def test_on_demand_checks_are_paced(self):
         self.use_postgres()
         self.start_monitors(20, interval="24h")
 
         start = time.time()
-        with ThreadPoolExecutor(len(self.ids)) as pool:
-            checks = pool.map(self.check_now, self.ids)
-            gate = self.api.call("POST", "tests", {"monitors": self.ids[:10]})
+        with ThreadPoolExecutor(len(self.monitor_ids)) as pool:
+            checks = pool.map(self.check_now, self.monitor_ids)
+            gate = self.api.call("POST", "tests", {"monitors": self.monitor_ids[:10]})
         for check in [*checks, *(item["check"] for item in gate["items"])]:
             self.assertEqual((check["verdict"], check["missing"]), ("up", []))
         self.assertGreaterEqual(time.time() - start, (30 - 5) / 2 - 1)
 
-    def test_only_edit_that_changes_check_restarts_it(self):
+    def test_cosmetic_edit_keeps_schedule_and_state(self):
         self.start_monitors(1, interval="24h", policy={"confirm": False})
-        [monitor] = self.ids
+        [monitor] = self.monitor_ids
 
-        def regions():
+        def region_states():
             items = self.api.call("GET", f"monitors/{monitor}/regions")["items"]
             return [(item["state"], item["last_result_at"]) for item in items]
 
-        wait_for("all regions", lambda: all(state == "up" for state, _ in regions()), DEADLINE)
+        wait_for("all regions", lambda: all(state == "up" for state, _ in region_states()))
         (self.folder / "broken").touch()
         self.check_now(monitor)
-        before = regions()
+        before = region_states()
         edited_at = time.time()
         self.api.call("PATCH", f"monitors/{monitor}", {"name": "renamed", "labels": {"tier": "1"}})
-        self.assertEqual(regions(), before)
+        self.assertEqual(region_states(), before)
 
-        # A first check after the edit would have run before that of a monitor created later.
-        later = self.monitor("later", interval="24h")
-        wait_for("the later monitor", lambda: len(self.results(later)) >= len(REGIONS), DEADLINE)
-        self.assertEqual((self.requests(edited_at), regions()), ([], before))
+        # If the edit had triggered a check, that check would run before this new monitor's first
+        # check.
+        later_monitor = self.create_monitor("later", interval="24h")
+        wait_for("the later monitor", lambda: len(self.results(later_monitor)) >= len(REGIONS))
+        self.assertEqual((self.requests(edited_at), region_states()), ([], before))
 
         # The failure before the edit still counts, so one more takes the regions down.
         self.assertEqual({item["revision"] for item in self.check_now(monitor)["items"]}, {2})
-        self.assertEqual({state for state, _ in regions()}, {"down"})
+        self.assertEqual({state for state, _ in region_states()}, {"down"})
 
         rotated_at = time.time()
         self.api.call("PATCH", "secrets/key", {"value": "second-value"})
@@ -72,7 +73,7 @@ class Pacing(PacingCase):
         self.assertEqual(self.requests()[-1].authorization, "Bearer second-value")
 
     @pytest.mark.campaign
-    def test_long_routine_changes(self):
+    def test_routine_changes_stay_within_rate_limit(self):
         self.start_monitors(60)
         self.api.create(
             "channels",
@@ -83,17 +84,17 @@ class Pacing(PacingCase):
                 "config": {"to": ["ops@example.com"]},
             },
         )
-        self.assert_undisturbed("import")
+        self.assert_no_errors_or_alerts("import")
 
         def pause_and_resume():
             self.edit_all(enabled=False)
             self.edit_all(enabled=True)
 
         def restart_agents():
-            for agent in self.site.agents.values():
+            for agent in self.installation.agents.values():
                 agent.shut_down()
             sleep(20)
-            for agent in self.site.agents.values():
+            for agent in self.installation.agents.values():
                 agent.start()
 
         steps = {
@@ -103,38 +104,41 @@ class Pacing(PacingCase):
                 "PATCH", "secrets/key", {"value": "second-value"}
             ),
             "restart the agents": restart_agents,
-            "add a region": lambda: self.site.connect_agent("sa"),
+            "add a region": lambda: self.installation.connect_agent("sa"),
         }
+
         for name, step in steps.items():
             step()
             self.wait_for_checks()
-            self.assert_undisturbed(name)
+            self.assert_no_errors_or_alerts(name)
 
         self.nginx.terminate()
-        within(
-            "the webhook and the email", lambda: self.notifications and self.site.mailbox.mails, 20
+        wait_with_goal(
+            "the webhook and the email",
+            lambda: self.notifications and self.installation.mailbox.mails,
+            20,
         )
 
     @pytest.mark.campaign
-    def test_long_gates_after_import(self):
-        self.start()
-        self.site.connect_agents(REGIONS)
+    def test_gates_after_import_stay_within_rate_limit(self):
+        self.start_servers()
+        self.installation.connect_agents(REGIONS)
         self.apply_monitors(60, labels={"api": "shop"})
         self.shell("hyperverge test -l api=shop")
-        self.assert_undisturbed("gate after an import")
+        self.assert_no_errors_or_alerts("gate after an import")
 
         self.wait_for_checks()
-        self.api.call("POST", "tests", {"monitors": self.ids})
-        self.assert_undisturbed("gate without streaming")
+        self.api.call("POST", "tests", {"monitors": self.monitor_ids})
+        self.assert_no_errors_or_alerts("gate without streaming")
 
     @pytest.mark.campaign
-    def test_long_flows(self):
+    def test_flows_stay_within_rate_limit(self):
         steps = [{"name": f"step-{n}", "path": f"/{n}"} for n in range(3)]
         self.start_monitors(20, type="flow", flow={"steps": steps}, http={})
-        self.assert_undisturbed("import of flows")
+        self.assert_no_errors_or_alerts("import of flows")
 
     @pytest.mark.campaign
-    def test_long_healthy_monitors_beside_failing_ones(self):
+    def test_healthy_monitors_stay_up_while_others_fail(self):
         self.start_monitors(60)
         self.failing.update(f"api-{n}" for n in range(40))
         sleep(90)
@@ -151,33 +155,34 @@ class Pacing(PacingCase):
         self.assertEqual({item["subject"]["name"] for item in down}, self.failing)
 
     @pytest.mark.campaign
-    def test_long_refused_connections(self):
+    def test_refused_connections_send_one_grouped_alert(self):
         self.start_monitors(40)
         self.nginx.terminate()
-        within("the alert", lambda: self.notifications, 20)
+        wait_with_goal("the alert", lambda: self.notifications, 20)
         self.assertEqual(self.notifications[0]["data"]["group"]["count"], 40)
 
     @pytest.mark.campaign
-    def test_long_server_errors(self):
+    def test_server_errors_are_confirmed_within_rate_limit(self):
         self.start_monitors(40)
         (self.folder / "broken").touch()
-        within("all monitors to be down", lambda: self.verdicts() == {"down"}, 30)
+        wait_with_goal("all monitors to be down", lambda: self.verdicts() == {"down"}, 30)
         sleep(150)
         self.assertIn(len(self.notifications), (1, 2))
 
         (self.folder / "broken").unlink()
-        wait_for("the recovery", lambda: self.verdicts() == {"up"}, 2 * DEADLINE)
+        wait_for("the recovery", lambda: self.verdicts() == {"up"}, 2 * TIMEOUT)
         self.assertNotIn(429, {request.status for request in self.requests()})
 
     @pytest.mark.campaign
-    def test_long_upgrade_with_released_agents(self):
-        self.site.programs = Path(os.environ["RELEASED_BIN"])
-        self.plane.path = self.site.programs / self.plane.path.name
-        self.start(burst=1000)
-        self.site.connect_agents(REGIONS)
+    def test_upgrade_spreads_checks_of_released_agents(self):
+        self.installation.programs = Path(os.environ["RELEASED_BIN"])
+        self.control_plane.path = self.installation.programs / self.control_plane.path.name
+        self.start_servers(burst=1000)
+        self.installation.connect_agents(REGIONS)
         self.import_monitors(60)
         self.failing.update(("api-0", "api-1"))
         self.wait_for_notification("api-0")
+
         self.shell("hyperverge export --into exported")
         sleep(90)
 
@@ -190,17 +195,18 @@ class Pacing(PacingCase):
             return revisions, incidents, len(self.notifications)
 
         before = stored_state()
-        peak_before = self.peak(5, time.time() - 60)
-        with self.site.control_plane_absent(kill=False):
-            self.plane.path = PROGRAMS / self.plane.path.name
+        peak_before = self.peak_request_count(5, time.time() - 60)
+        with self.installation.control_plane_absent(kill=False):
+            self.control_plane.path = BIN_DIR / self.control_plane.path.name
         sleep(190)
-        peak = self.peak(5, time.time() - 60)
+        peak = self.peak_request_count(5, time.time() - 60)
         print(
             f"most requests in five seconds: {peak_before} before the upgrade, {peak} after it",
             flush=True,
         )
         self.assertLess(peak, 35)
         self.assertEqual(stored_state(), before)
+
         self.shell("hyperverge diff -f exported/monitors --source api")
 
         times = {}

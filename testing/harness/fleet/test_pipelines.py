@@ -1,4 +1,4 @@
-"""What a pipeline gets from the command line: the deployment gate, the manual's canary, and true exit codes."""
+"""Tests the CLI in CI pipelines: deployment gates, the canary example and exit codes."""
 
 import json
 import threading
@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Mapping
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
@@ -17,39 +16,39 @@ from harness.api import OWNER
 from harness.clock import wait_for
 from harness.http_servers import PATH, Servers
 
-from .case import DEADLINE, IS_CAMPAIGN
+from .case import IS_CAMPAIGN, REPO_ROOT, TIMEOUT
 from .shell import ShellCase
 
-MANUAL = Path(__file__).parents[3] / "docs/guides/deployments.md"
+DEPLOYMENT_GUIDE = REPO_ROOT / "docs/guides/deployments.md"
 REGIONS = ("eu", "us", "asia")
-GATE_MONITORS = 200 if IS_CAMPAIGN else 30
-GATE_GOAL = 15
+GATE_MONITOR_COUNT = 200 if IS_CAMPAIGN else 30
+GATE_GOAL_SECONDS = 15
 
 
-def block(language: str) -> str:
-    """The manual's first block of code in this language."""
-    return MANUAL.read_text().split(f"\n```{language}\n")[1].split("\n```")[0]
+def guide_code_block(language: str) -> str:
+    """Returns the deployment guide's first code block in the given language."""
+    return DEPLOYMENT_GUIDE.read_text().split(f"\n```{language}\n")[1].split("\n```")[0]
 
 
-class Version:
-    """A version of the shop. It logs each request, and fails after `good` checks."""
+class Deployment:
+    """A deployed service that records requests, and starts failing after `healthy_checks` checks."""
 
-    def __init__(self, good: float = float("inf")) -> None:
-        self.good = good
+    def __init__(self, healthy_checks: float = float("inf")) -> None:
+        self.healthy_checks = healthy_checks
         self.checks: list[tuple[str, str]] = []
-        self.visits = 0
-        self.address = Servers().listen("127.0.0.1", self.answer)
+        self.user_requests = 0
+        self.address = Servers().listen("127.0.0.1", self.handle_request)
 
-    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
         if check := headers.get("x-hyperverge-check"):
             self.checks.append((headers[PATH], check.split("/")[1]))
         else:
-            self.visits += 1
-        return 200 if len(self.checks) <= self.good else 500
+            self.user_requests += 1
+        return 200 if len(self.checks) <= self.healthy_checks else 500
 
 
 class Redirector(BaseHTTPRequestHandler):
-    """Redirects to the query of a request. Without one, it answers with 200."""
+    """Redirects to the URL in the query string, or returns HTTP 200 if there is no query."""
 
     def do_GET(self) -> None:
         location = self.path.partition("?")[2]
@@ -62,112 +61,135 @@ class Redirector(BaseHTTPRequestHandler):
 
 
 class Pipelines(ShellCase):
-    def cases(self) -> dict[str, list[str]]:
+    def junit_results(self) -> dict[str, list[str]]:
         cases = ElementTree.parse(self.folder / "gate.xml").iter("testcase")
         return {case.attrib["name"]: [child.tag for child in case] for case in cases}
 
-    def start_nginx(self, stable: Version) -> str:
-        address, folder = free_address(self.host), self.folder
+    def start_nginx(self, stable: Deployment) -> str:
+        address = free_address(self.host)
+        folder = self.folder
         kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
         (folder / "shop-servers.conf").write_text(f"server {stable.address};")
         (folder / "nginx.conf").write_text(f"""
             daemon off; error_log stderr; pid {folder}/nginx.pid; events {{}}
             http {{ access_log off; {"".join(f"{kind}_temp_path {folder};" for kind in kinds)}
-                {block("nginx")}
+                {guide_code_block("nginx")}
                 server {{ listen {address}; location / {{ proxy_pass http://shop; }} }}
             }}""")
-        nginx = self.site.spawn(
+
+        nginx = self.installation.spawn(
             ["nginx", "-e", "stderr", "-c", f"{folder}/nginx.conf"], "nginx.log"
         )
-        # Killing it would leave its worker.
-        self.addCleanup(lambda: (nginx.terminate(), nginx.wait()))
-        wait_for("nginx", lambda: listens(address), DEADLINE)
+        # Stop nginx gracefully, because SIGKILL would leave its worker process running.
+        self.addCleanup(nginx.wait)
+        self.addCleanup(nginx.terminate)
+        wait_for("nginx", lambda: listens(address))
         return address
 
-    def wait_until_only(self, version: Version, front: str) -> None:
+    def wait_for_all_traffic(self, deployment: Deployment, proxy_address: str) -> None:
         def serves_all() -> bool:
-            before = version.visits
+            before = deployment.user_requests
             for _ in range(20):
-                connection = HTTPConnection(front, timeout=DEADLINE)
+                connection = HTTPConnection(proxy_address, timeout=TIMEOUT)
                 connection.request("GET", "/")
                 connection.getresponse()
                 connection.close()
-            return version.visits - before == 20
+            return deployment.user_requests - before == 20
 
-        wait_for("one version to get all traffic", serves_all, DEADLINE)
+        wait_for("one version to get all traffic", serves_all)
 
     @pytest.mark.slow
-    def test_manual_canary_rolls_a_broken_version_back(self) -> None:
-        self.prepare(REGIONS)
-        stable, broken, good = Version(), Version(good=len(REGIONS)), Version()
-        front = self.start_nginx(stable)
-        self.monitor(
+    def test_documented_canary_rolls_back_broken_deployment(self) -> None:
+        self.start_with_cli(REGIONS)
+        stable = Deployment()
+        broken = Deployment(healthy_checks=len(REGIONS))
+        good = Deployment()
+        proxy_address = self.start_nginx(stable)
+        self.create_monitor(
             "shop",
-            target=f"http://{front}/health",
+            target=f"http://{proxy_address}/health",
             interval="1h",
             timeout="10s",
             labels={"service": "shop"},
         )
-        (self.folder / "canary.sh").write_text(block("sh host"))
+        (self.folder / "canary.sh").write_text(guide_code_block("sh host"))
 
-        done = self.shell(f"bash canary.sh {stable.address} {broken.address}", code=8)
-        self.assertRegex(done.stdout, r"(?s)Round 1 passed.*500.*Round 2 failed")
-        self.assertEqual(self.cases(), {"shop": ["failure"]})
-        self.wait_until_only(stable, front)
+        completed = self.shell(f"bash canary.sh {stable.address} {broken.address}", code=8)
+        self.assertRegex(completed.stdout, r"(?s)Round 1 passed.*500.*Round 2 failed")
+        self.assertEqual(self.junit_results(), {"shop": ["failure"]})
+        self.wait_for_all_traffic(stable, proxy_address)
 
         self.shell(f"bash canary.sh {stable.address} {good.address} 1s")
-        self.assertEqual(self.cases(), {"shop": []})
-        self.wait_until_only(good, front)
+        self.assertEqual(self.junit_results(), {"shop": []})
+        self.wait_for_all_traffic(good, proxy_address)
 
     def test_large_gate_checks_each_monitor_once_and_stores_nothing(self) -> None:
-        self.prepare(REGIONS)
-        paths = [f"/{number}" for number in range(GATE_MONITORS)]
+        self.start_with_cli(REGIONS)
+        paths = [f"/{number}" for number in range(GATE_MONITOR_COUNT)]
         fields = {"interval": "1h", "timeout": "10s", "labels": {"service": "shop"}}
-        names = {f"shop-{path[1:]}": f"http://{self.target}{path}" for path in paths}
-        ids = {self.monitor(name, target=target, **fields): name for name, target in names.items()}
-        waiting = set(ids)
+        targets = {f"shop-{path[1:]}": f"http://{self.target}{path}" for path in paths}
+        ids = {
+            self.create_monitor(name, target=target, **fields): name
+            for name, target in targets.items()
+        }
+        unchecked_ids = set(ids)
 
         def all_are_checked() -> bool:
-            waiting.difference_update(
-                [one for one in waiting if len(self.results(one)) >= len(REGIONS)]
+            unchecked_ids.difference_update(
+                [
+                    monitor_id
+                    for monitor_id in unchecked_ids
+                    if len(self.results(monitor_id)) >= len(REGIONS)
+                ]
             )
-            return not waiting
+            return not unchecked_ids
 
-        wait_for("the first regular checks", all_are_checked, DEADLINE)
-        for version, code in [(Version(), 0), (Version(good=0), 8)]:
+        wait_for("the first regular checks", all_are_checked)
+        for deployment, code in [(Deployment(), 0), (Deployment(healthy_checks=0), 8)]:
             start = time.time()
-            done = self.shell(
-                f"hyperverge test --label service=shop --base-url http://{version.address} -o json",
+            completed = self.shell(
+                "hyperverge test --label service=shop "
+                f"--base-url http://{deployment.address} -o json",
                 code,
             )
-            took = time.time() - start
-            print(f"a gate that exits with {code}: {took:.1f} s (goal {GATE_GOAL} s)", flush=True)
-            self.assertLess(took, GATE_GOAL if IS_CAMPAIGN else DEADLINE)
-            self.assertEqual(len(json.loads(done.stdout)["items"]), GATE_MONITORS)
+            elapsed = time.time() - start
+            print(
+                f"a gate that exits with {code}: {elapsed:.1f} s (goal {GATE_GOAL_SECONDS} s)",
+                flush=True,
+            )
+            self.assertLess(elapsed, GATE_GOAL_SECONDS if IS_CAMPAIGN else TIMEOUT)
+            self.assertEqual(len(json.loads(completed.stdout)["items"]), GATE_MONITOR_COUNT)
             self.assertEqual(
-                Counter(version.checks),
+                Counter(deployment.checks),
                 Counter((path, region) for path in paths for region in REGIONS),
             )
+
         self.api.log_in()
         stored = Counter(
-            (ids[one], result["region"], result["outcome"])
-            for one in ids
-            for result in self.results(one)
+            (ids[monitor_id], result["region"], result["outcome"])
+            for monitor_id in ids
+            for result in self.results(monitor_id)
         )
-        regular = Counter((name, region, "ok") for name, region, _ in self.checks)
-        self.assertEqual(stored - regular, Counter())
+        scheduled = Counter((name, region, "ok") for name, region, _ in self.checks)
+        self.assertEqual(stored - scheduled, Counter())
         self.assertEqual(self.api.items("incidents"), [])
-        for one in ids:
-            history = self.api.call("GET", f"history?monitor={one}&days=1")["items"][0]["time"]
+
+        for monitor_id in ids:
+            history = self.api.call("GET", f"history?monitor={monitor_id}&days=1")["items"][0][
+                "time"
+            ]
             self.assertEqual((history["down"], history["degraded"]), (0, 0))
 
     def test_gate_follows_redirects_only_within_the_base_url(self) -> None:
-        self.prepare(("eu",))
-        production, login = Version(), ThreadingHTTPServer((self.host, 0), Redirector)
+        self.start_with_cli(("eu",))
+        production = Deployment()
+        login = ThreadingHTTPServer((self.host, 0), Redirector)
         canary = ThreadingHTTPServer((self.host, 0), Redirector)
         for server in (login, canary):
             threading.Thread(target=server.serve_forever, daemon=True).start()
-        old, base = f"http://{production.address}", f"http://{self.host}:{canary.server_port}/v2"
+
+        production_url = f"http://{production.address}"
+        base_url = f"http://{self.host}:{canary.server_port}/v2"
         monitors: list[dict[str, object]] = []
 
         def add_flow(name: str, step: dict[str, str]) -> None:
@@ -177,86 +199,102 @@ class Pipelines(ShellCase):
                     "kind": "Monitor",
                     "name": name,
                     "type": "flow",
-                    "target": old,
+                    "target": production_url,
                     "flow": {"steps": steps},
                 }
             )
 
-        places = {
+        redirects = {
             "relative": "/v2/new",
-            "absolute": f"{base}/new",
-            "production": f"{old}/",
+            "absolute": f"{base_url}/new",
+            "production": f"{production_url}/",
             "above": "/new",
-            "later": f"/v2/a?{old}/",
+            "later": f"/v2/a?{production_url}/",
         }
-        for name, location in places.items():
+        for name, location in redirects.items():
             monitors.append(
-                {"kind": "Monitor", "name": f"http-{name}", "target": f"{old}/a?{location}"}
+                {
+                    "kind": "Monitor",
+                    "name": f"http-{name}",
+                    "target": f"{production_url}/a?{location}",
+                }
             )
             add_flow(f"flow-{name}", {"path": f"/a?{location}"})
             add_flow(
                 f"login-{name}", {"url": f"http://{self.host}:{login.server_port}/a?{location}"}
             )
+
         (self.folder / "shop.json").write_text(json.dumps(monitors))
-        done = self.shell(f"hyperverge test -f shop.json --base-url {base} --junit gate.xml", 8)
+        completed = self.shell(
+            f"hyperverge test -f shop.json --base-url {base_url} --junit gate.xml", 8
+        )
         failed = {
             f"{kind}-{name}"
             for kind in ("http", "flow", "login")
             for name in ("production", "above", "later")
         } - {"login-above"}
         self.assertEqual(
-            self.cases(), {one["name"]: ["failure"] * (one["name"] in failed) for one in monitors}
+            self.junit_results(),
+            {monitor["name"]: ["failure"] * (monitor["name"] in failed) for monitor in monitors},
         )
-        self.assertIn(f"that is outside {base}", done.stdout)
+        self.assertIn(f"that is outside {base_url}", completed.stdout)
         self.assertEqual(production.checks, [])
 
-    def test_gate_of_files_names_errors_and_needs_a_monitor(self) -> None:
-        self.prepare(("eu",))
+    def test_file_gate_reports_errors_and_rejects_empty_selection(self) -> None:
+        self.start_with_cli(("eu",))
         (self.folder / "shop.yaml").write_text(f"""
-            - {{ kind: Monitor, name: port, type: tcp, target: "{Version().address}", labels: {{ tier: 1 }} }}
+            - {{ kind: Monitor, name: port, type: tcp, target: "{Deployment().address}", labels: {{ tier: 1 }} }}
             - {{ kind: Monitor, name: job, type: heartbeat, target: a job }}
             - {{ kind: Monitor, name: wrong, target: "http://{self.target}/", interval: often }}
         """)
-        self.assertRegex(
-            self.shell("hyperverge test -f shop.yaml --junit gate.xml", 8).stdout,
-            r"shop.yaml:\d: interval",
+        stdout = self.shell("hyperverge test -f shop.yaml --junit gate.xml", 8).stdout
+        self.assertRegex(stdout, r"shop.yaml:\d: interval")
+        self.assertEqual(
+            self.junit_results(), {"port": [], "job": ["skipped"], "wrong": ["failure"]}
         )
-        self.assertEqual(self.cases(), {"port": [], "job": ["skipped"], "wrong": ["failure"]})
+
         self.shell("hyperverge test -f shop.yaml --label tier=1")
-        for nothing in ["-f shop.yaml job", "--label tier=1", "port"]:
-            self.shell(f"hyperverge test {nothing} --junit gate.xml", 4)
-            self.assertEqual(self.cases()["hyperverge test"], ["error"])
+        for empty_selection in ["-f shop.yaml job", "--label tier=1", "port"]:
+            self.shell(f"hyperverge test {empty_selection} --junit gate.xml", 4)
+            self.assertEqual(self.junit_results()["hyperverge test"], ["error"])
         self.assertEqual(self.api.items("monitors"), [])
 
-    def test_scripts_get_true_answers(self) -> None:
-        self.prepare(("eu",))
-        broken = f"http://{Version(good=-1).address}/"
+    def test_cli_output_and_exit_codes_work_in_scripts(self) -> None:
+        self.start_with_cli(("eu",))
+        broken = f"http://{Deployment(healthy_checks=-1).address}/"
         self.shell(
-            f"hyperverge monitors create shop {broken} --set 'expect.body=Order #1' --set labels.tier=1.10"
+            f"hyperverge monitors create shop {broken} "
+            "--set 'expect.body=Order #1' --set labels.tier=1.10"
         )
         [shop] = json.loads(
             self.shell("hyperverge monitors list --label tier=1.10 -o json").stdout
         )["items"]
         self.assertEqual(shop["expect"]["body"], "Order #1")
         self.assertIn("500", self.shell("hyperverge monitors check shop", 8).stdout)
+
         self.shell(
-            "hyperverge silences create Known --monitor shop --from 2100-01-01 --for 90m | grep 2100-01-01T01:30"
+            "hyperverge silences create Known --monitor shop --from 2100-01-01 --for 90m | "
+            "grep 2100-01-01T01:30"
         )
 
         self.shell(
-            f"hyperverge channels create pager --type webhook --set config.url={broken} | grep whsec_"
+            f"hyperverge channels create pager --type webhook --set config.url={broken} | "
+            "grep whsec_"
         )
         self.shell("hyperverge channels test pager", 8)
         self.shell(
-            f"hyperverge channels edit pager --set config.url=http://{self.site.webhook}/ && hyperverge channels test pager"
+            "hyperverge channels edit pager --set "
+            f"config.url=http://{self.installation.webhook}/ && hyperverge channels test pager"
         )
         self.shell(
-            "hyperverge channels disable pager && hyperverge channels show pager | grep 'enabled: false'"
+            "hyperverge channels disable pager && "
+            "hyperverge channels show pager | grep 'enabled: false'"
         )
         self.shell(
             "hyperverge audit-log list --kind channel --limit 1 | grep 'token ci.*pager.*enabled'"
         )
-        wait_for("a delivery", lambda: self.api.items("deliveries", state="delivered"), DEADLINE)
+        wait_for("a delivery", lambda: self.api.items("deliveries", state="delivered"))
+
         self.shell("hyperverge deliveries list --channel hook | grep 'hook.*shop.*delivered'")
 
         for command in ["completion bash", "status --watch", "monitors list"]:

@@ -1,4 +1,6 @@
-"""Containers, clusters and firewalls: injected variables, few open files, a read-only root, and filtered requests."""
+"""Containers, clusters and firewalls: injected variables, few open files, a read-only root, and
+filtered requests.
+"""
 
 import resource
 import select
@@ -11,13 +13,13 @@ from harness.addresses import split
 from harness.api import OWNER
 from harness.clock import wait_for
 
-from .case import DEADLINE, FleetCase
+from .case import TIMEOUT, FleetCase
 from .shell import ShellCase
 
 BLOCK_PAGE = b"<!DOCTYPE html>\n<html><head><title>Request blocked</title></head></html>"
 
 
-def links(*services: str) -> dict[str, str]:
+def service_link_variables(*services: str) -> dict[str, str]:
     """Returns the variables that Kubernetes and Docker inject for these services."""
     suffixes = {
         "SERVICE_HOST": "127.0.0.9",
@@ -33,7 +35,9 @@ def links(*services: str) -> dict[str, str]:
 
 
 class Firewall(StreamRequestHandler):
-    """Forwards connections, but blocks requests that have no User-Agent, and any path under /blocked/STATUS."""
+    """Forwards connections, but blocks requests that have no User-Agent, and any path under
+    /blocked/STATUS.
+    """
 
     rbufsize = 0
 
@@ -69,35 +73,46 @@ class Firewall(StreamRequestHandler):
 
 
 class Servers(FleetCase):
-    def test_links_are_ignored_and_overridden_settings_are_reported(self) -> None:
-        variables = links("HYPERVERGE", "HYPERVERGE_LINK", "WORKER", "SCHEDULER", "NOTIFIER")
+    def test_service_links_are_ignored_and_overridden_settings_are_reported(self) -> None:
+        variables = service_link_variables(
+            "HYPERVERGE", "HYPERVERGE_LINK", "WORKER", "SCHEDULER", "NOTIFIER"
+        )
         variables |= {"LOG_LEVEL": "info", "PORT": "", "DATABASE_URL": "", "NOT_UNICODE": "\udcff"}
-        self.plane.prefix = ["env", *(f"{name}={value}" for name, value in variables.items())]
-        self.open({"log.level": "debug"})
-        agent = self.site.connect_agent("east", {"log.level": "debug"}, self.plane.prefix)
+        self.control_plane.prefix = [
+            "env",
+            *(f"{name}={value}" for name, value in variables.items()),
+        ]
+        self.start_control_plane({"log.level": "debug"})
+
+        agent = self.installation.connect_agent(
+            "east", {"log.level": "debug"}, self.control_plane.prefix
+        )
         for role in ("scheduler", "notifier"):
-            self.plane.run("check-config", "--roles", role)
+            self.control_plane.run("check-config", "--roles", role)
 
         warning = "log.level is ignored, because LOG_LEVEL overrides it"
-        for program in (self.plane, agent):
+        for program in (self.control_plane, agent):
             self.assertIn(warning, program.run("check-config"))
             program.shut_down()
             self.assertIn(warning, program.log.read_text())
 
     def test_hanging_targets_do_not_use_up_a_low_file_limit(self) -> None:
-        self.plane.prefix = ["prlimit", "--nofile=256:1024"]
-        self.open()
-        agent = self.site.connect_agent("east", prefix=["prlimit", "--nofile=64:128"])
-        self.assertEqual(resource.prlimit(self.plane.pid, resource.RLIMIT_NOFILE), (1024, 1024))
+        self.control_plane.prefix = ["prlimit", "--nofile=256:1024"]
+        self.start_control_plane()
+        agent = self.installation.connect_agent("east", prefix=["prlimit", "--nofile=64:128"])
+        self.assertEqual(
+            resource.prlimit(self.control_plane.pid, resource.RLIMIT_NOFILE), (1024, 1024)
+        )
         self.assertEqual(resource.prlimit(agent.pid, resource.RLIMIT_NOFILE), (128, 128))
 
-        # Once its backlog is full, this socket leaves connection attempts to all loopback addresses pending.
+        # Once its backlog is full, this socket leaves connection attempts to all loopback addresses
+        # pending.
         port = self.enterContext(socket.create_server(("", 0), backlog=0)).getsockname()[1]
         network = {"addresses": [f"127.0.0.{number}" for number in range(11, 17)]}
-        healthy = self.monitor("healthy")
+        healthy = self.create_monitor("healthy")
         # With six addresses each, these monitors would need more sockets than the agent may open.
         hanging = [
-            self.monitor(
+            self.create_monitor(
                 f"hang-{number}",
                 target=f"http://host-{number % 4}.test:{port}/",
                 interval="4s",
@@ -106,32 +121,33 @@ class Servers(FleetCase):
             )
             for number in range(24)
         ]
-        wait_for("a timeout", lambda: self.results(hanging[-1]), DEADLINE)
-        self.flows(healthy, 5, "a check of the healthy target")
+        wait_for("a timeout", lambda: self.results(hanging[-1]))
+        self.wait_for_new_result(healthy, 5, "a check of the healthy target")
+
         results = [result for monitor in [healthy, *hanging] for result in self.results(monitor)]
         self.assertEqual([result for result in results if result["outcome"] == "unsupported"], [])
         self.assertIn("the limit on open files is too low", agent.log.read_text())
 
 
 class Clients(ShellCase):
-    def test_clients_pass_a_firewall_and_explain_its_pages(self) -> None:
-        self.prepare()
+    def test_clients_work_through_firewall_and_report_block_pages(self) -> None:
+        self.start_with_cli()
         firewall = self.enterContext(ThreadingTCPServer((self.host, 0), Firewall))
         firewall.daemon_threads = True
-        firewall.upstream = split(self.site.address)
+        firewall.upstream = split(self.installation.address)
         threading.Thread(target=firewall.serve_forever, daemon=True).start()
         self.addCleanup(firewall.shutdown)
         url = f"http://{self.host}:{firewall.server_address[1]}"
 
-        self.site.connect_agent("east", {"link.transport": "websocket", "link.proxy": url})
+        self.installation.connect_agent("east", {"link.transport": "websocket", "link.proxy": url})
         self.assertIn("east", self.shell(f"HYPERVERGE_URL={url} hyperverge agents list").stdout)
         self.assertIn("<html", self.shell(f"HYPERVERGE_URL={url} hyperverge report").stdout)
+
         commands = ("monitors list", "regions delete-token 0198", "report", "report --format csv")
         for command in commands:
-            self.assertIn(
-                "firewall",
-                self.shell(f"HYPERVERGE_URL={url}/blocked/202 hyperverge {command}", 1).stderr,
-            )
+            stderr = self.shell(f"HYPERVERGE_URL={url}/blocked/202 hyperverge {command}", 1).stderr
+            self.assertIn("firewall", stderr)
+
         for status, code in ((403, 3), (200, 1)):
             for command in commands:
                 error = self.shell(
@@ -141,16 +157,19 @@ class Clients(ShellCase):
                 self.assertNotIn("<html", error)
 
     def test_login_needs_neither_a_home_nor_a_temporary_directory(self) -> None:
-        self.prepare()
+        self.start_with_cli()
         del self.environment["HYPERVERGE_TOKEN"]
         self.environment |= {
             "HOME": "/proc",
             "TMPDIR": "/proc",
             "HYPERVERGE_PASSWORD": OWNER["password"],
         }
-        script = f"mount -t tmpfs shm /dev/shm && hyperverge login --email {OWNER['email']} >&2 && env -u HOME hyperverge whoami"
+        script = (
+            "mount -t tmpfs shm /dev/shm && "
+            f"hyperverge login --email {OWNER['email']} >&2 && env -u HOME hyperverge whoami"
+        )
         command = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script]
         self.assertIn(
             OWNER["email"],
-            subprocess.check_output(command, env=self.environment, text=True, timeout=DEADLINE),
+            subprocess.check_output(command, env=self.environment, text=True, timeout=TIMEOUT),
         )

@@ -1,4 +1,4 @@
-"""Faults of one region, and what a person reads about them in the console."""
+"""Tests how the console describes failures that affect one region."""
 
 import time
 from contextlib import ExitStack
@@ -9,39 +9,44 @@ import pytest
 from harness.clock import wait_for
 
 from .browser import Browser
-from .case import DEADLINE, IS_CAMPAIGN, FleetCase
-from .edge import DOMAIN, Authority, Edge, Treatment
-from .routers import HOST, Chain, ip, open_host
+from .case import IS_CAMPAIGN, TIMEOUT, FleetCase
+from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer
+from .routers import HOST, RouterChain, ip, open_host
 
-FAULTY = "ap-south"
-REGIONS = (FAULTY, "eu-west", "us-east")
+FAULTY_REGION = "ap-south"
+REGIONS = (FAULTY_REGION, "eu-west", "us-east")
 MONITORS = ("cart", "checkout", "login", "search", "stock")
 # Nothing listens here.
 WRONG_ADDRESS = "10.8.0.66"
-INTERVAL, DELAY = (4, 2.5) if IS_CAMPAIGN else (2, 1.2)
-# The delay with up to 0.2 s of a busy machine.
-SLOW = r"2\.[5-7] s" if IS_CAMPAIGN else r"1\.[2-4] s"
-# A band reaches twice as high, so the jitter of a busy machine stays within it.
-USUAL_DELAY = 0.3
-AS_USUAL = rf"affecting {len(MONITORS)} monitors\. Other regions are normal"
+INTERVAL = 4 if IS_CAMPAIGN else 2
+FAULT_DELAY = 2.5 if IS_CAMPAIGN else 1.2
+# Matches the displayed delay, allowing an extra 0.2 s on a busy machine.
+FAULT_DELAY_PATTERN = r"2\.[5-7] s" if IS_CAMPAIGN else r"1\.[2-4] s"
+# The slowdown threshold is twice the baseline, so this delay leaves room for jitter on a busy
+# machine.
+BASELINE_DELAY = 0.3
+OTHER_REGIONS_NORMAL = rf"affecting {len(MONITORS)} monitors\. Other regions are normal"
 
 
 @pytest.mark.namespace
 @pytest.mark.exclusive
 class RegionFaults(FleetCase):
-    """Each agent is behind routers of its own, and asks the name server of the edge."""
+    """Puts each agent behind its own routers, with the edge server as its DNS resolver."""
 
     host = HOST
 
     def setUp(self):
         open_host()
         super().setUp()
-        self.open()
+        self.start_control_plane()
         stack = self.enterContext(ExitStack())
-        self.authority, self.edge = Authority(self.folder), Edge(stack, HOST)
-        certificate, resolver = self.authority.issue("new", 90), self.folder / "resolv.conf"
+        self.authority = CertificateAuthority(self.folder)
+        self.edge = EdgeServer(stack, HOST)
+        certificate = self.authority.issue("new", 90)
+        resolver = self.folder / "resolv.conf"
         resolver.write_text(f"nameserver {HOST}\n")
-        own_resolver = [
+
+        resolver_prefix = [
             "unshare",
             "--mount",
             "sh",
@@ -49,50 +54,58 @@ class RegionFaults(FleetCase):
             'mount --bind "$0" /etc/resolv.conf; exec "$@"',
             str(resolver),
         ]
-        self.chains, self.treatments = {}, {}
+        self.chains = {}
+        self.profiles = {}
+
         for number, region in enumerate(REGIONS, 1):
-            self.chains[region] = Chain(stack, number)
-            self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(
-                HOST, certificate, answer_delay=USUAL_DELAY
+            self.chains[region] = RouterChain(stack, number)
+            self.profiles[region] = self.edge.clients[f"10.{100 + number}.0.2"] = ClientProfile(
+                HOST, certificate, response_delay=BASELINE_DELAY
             )
-            self.site.connect_agent(
+            self.installation.connect_agent(
                 region,
-                {"tls.ca_file": str(self.authority.pem)},
-                [*self.chains[region].agent.prefix, *own_resolver],
+                {"tls.ca_file": str(self.authority.certificate_path)},
+                [*self.chains[region].agent.prefix, *resolver_prefix],
             )
-        self.faulty = self.treatments[FAULTY]
+
+        self.faulty_profile = self.profiles[FAULTY_REGION]
         # Chromium aborts its requests when the host gains an address.
         wait_for(
-            "the host's addresses",
-            lambda: not check_output(["ip", "address", "show", "tentative"]),
-            DEADLINE,
+            "the host's addresses", lambda: not check_output(["ip", "address", "show", "tentative"])
         )
+
         self.browser = Browser(self, "region-faults.mjs")
-        # A starting browser slows the checks down, and the bands would learn that.
+        # Wait for the browser first, because its startup load would inflate the baselines.
         self.browser.wait_until_ready()
         for name in MONITORS:
-            self.monitor(
+            self.create_monitor(
                 name,
                 target=f"https://{name}.{DOMAIN}:{self.edge.port}/",
                 interval=f"{INTERVAL}s",
                 timeout=f"{INTERVAL}s",
             )
-        wait_for("a band for each monitor and region", self.has_bands, 2 * DEADLINE)
+        wait_for("a baseline for each monitor and region", self.has_baselines, 2 * TIMEOUT)
 
-    def has_bands(self):
-        figures = [
-            one for monitor in self.api.items("region-comparison") for one in monitor["regions"]
+    def has_baselines(self):
+        regions = [
+            region
+            for monitor in self.api.items("region-comparison")
+            for region in monitor["regions"]
         ]
-        limits = [one["band"]["limit"] for one in figures if one["band"]]
+        limits = [region["band"]["limit"] for region in regions if region["band"]]
         self.assertLess(
             max(limits, default=0),
-            DELAY * 1000,
-            "the machine is so busy that the fault would be within a band",
+            FAULT_DELAY * 1000,
+            "the machine is so busy that the fault would stay below the slowdown threshold",
         )
         return len(limits) == len(MONITORS) * len(REGIONS)
 
-    def expect(self, sentence, region=FAULTY, clicks=(), then=()):
-        """The fault began just now. `sentence` is on the start page, and `then` follows after the `clicks`."""
+    def expect_on_dashboard(self, sentence, region=FAULTY_REGION, clicks=(), details=()):
+        """Verifies how the console reports a failure that has just started.
+
+        The dashboard must match `sentence`. After following the links in `clicks`, the page must
+        match each pattern in `details`.
+        """
         now = time.time()
         start = {"earliest": (now - INTERVAL - 1) * 1000, "latest": (now + INTERVAL + 1) * 1000}
         name = self._testMethodName.removeprefix("test_").replace("_", "-")
@@ -103,53 +116,60 @@ class RegionFaults(FleetCase):
                 "start": start,
                 "sentence": sentence,
                 "clicks": clicks,
-                "then": then,
+                "then": details,
             }
         )
 
     def test_slow_tls(self):
-        self.faulty.tls_delay = DELAY
-        self.expect(rf"TLS handshake time is {SLOW} \(normally [\d.]+ ms\) since .*, {AS_USUAL}")
+        self.faulty_profile.tls_delay = FAULT_DELAY
+        self.expect_on_dashboard(
+            rf"TLS handshake time is {FAULT_DELAY_PATTERN} \(normally [\d.]+ ms\) since .*, "
+            rf"{OTHER_REGIONS_NORMAL}"
+        )
 
     @pytest.mark.campaign
     def test_slow_dns(self):
-        self.faulty.dns_delay = DELAY
-        self.expect(rf"DNS lookup time is {SLOW} \(normally [\d.]+ ms\) since .*, {AS_USUAL}")
+        self.faulty_profile.dns_delay = FAULT_DELAY
+        self.expect_on_dashboard(
+            rf"DNS lookup time is {FAULT_DELAY_PATTERN} \(normally [\d.]+ ms\) since .*, "
+            rf"{OTHER_REGIONS_NORMAL}"
+        )
 
     @pytest.mark.campaign
     def test_slow_target_everywhere(self):
-        for treatment in self.treatments.values():
-            treatment.answer_delay = DELAY
-        self.expect(
-            rf"Time to first byte is {SLOW} \(normally .*, affecting {len(MONITORS)} monitors",
+        for profile in self.profiles.values():
+            profile.response_delay = FAULT_DELAY
+        self.expect_on_dashboard(
+            rf"Time to first byte is {FAULT_DELAY_PATTERN} \(normally .*, "
+            rf"affecting {len(MONITORS)} monitors",
             "All regions",
         )
 
     @pytest.mark.campaign
     def test_wrong_address(self):
         ip(f"address add {WRONG_ADDRESS}/32 dev lo")
-        self.faulty.address = WRONG_ADDRESS
-        self.expect(
+        self.faulty_profile.address = WRONG_ADDRESS
+        self.expect_on_dashboard(
             rf"refused.*affecting {len(MONITORS)} monitors",
             clicks=["cart"],
-            then=[f"{WRONG_ADDRESS}\\S* differs"],
+            details=[f"{WRONG_ADDRESS}\\S* differs"],
         )
 
     @pytest.mark.campaign
     def test_old_certificate(self):
-        self.faulty.certificate = self.authority.issue("old", 40)
-        self.expect(
+        self.faulty_profile.certificate = self.authority.issue("old", 40)
+        self.expect_on_dashboard(
             rf"certificate.*affecting {len(MONITORS)} monitors",
             clicks=["cart"],
-            then=[r"expires .*differs.*old, issued by"],
+            details=[r"expires .*differs.*old, issued by"],
         )
 
     @pytest.mark.campaign
     def test_router_drops_the_port(self):
-        *_, last_to_answer, dropping = self.chains[FAULTY].routers
+        *_, last_responding, dropping = self.chains[FAULTY_REGION].routers
         dropping.drop(self.edge.port)
-        self.expect(
+        self.expect_on_dashboard(
             rf"[Cc]onnect.*affecting {len(MONITORS)} monitors",
             clicks=["cart is failing"],
-            then=[f"last.*{last_to_answer.address}"],
+            details=[f"last.*{last_responding.address}"],
         )

@@ -1,4 +1,4 @@
-"""What Vault and AWS ask of their clients. `make campaign NAME=secrets` has the real Vault."""
+"""Tests requests to Vault and AWS against mocks. The `secrets` campaign uses a real Vault."""
 
 import json
 import threading
@@ -7,10 +7,13 @@ from urllib.parse import parse_qs
 
 from .case import FleetCase
 
-KEYS = "<AccessKeyId>MADEUPROLE</AccessKeyId><SecretAccessKey>made/up</SecretAccessKey><SessionToken>made+up</SessionToken>"
+STS_CREDENTIALS = (
+    "<AccessKeyId>MADEUPROLE</AccessKeyId>"
+    "<SecretAccessKey>made/up</SecretAccessKey><SessionToken>made+up</SessionToken>"
+)
 
 
-class Manager(BaseHTTPRequestHandler):
+class MockSecretManager(BaseHTTPRequestHandler):
     def send(self, status, body="", headers=()):
         self.send_response(status if self.headers["user-agent"] else 403)
         for name, value in (*headers, ("content-length", len(body))):
@@ -33,23 +36,29 @@ class Manager(BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["content-length"])).decode()
         if self.path == "/sts":
-            is_known = parse_qs(body)["WebIdentityToken"] == ["of-the-pod"]
-            self.send(*((200, KEYS) if is_known else (400, "<Code>InvalidIdentityToken</Code>")))
+            is_valid_token = parse_qs(body)["WebIdentityToken"] == ["of-the-pod"]
+            if is_valid_token:
+                self.send(200, STS_CREDENTIALS)
+            else:
+                self.send(400, "<Code>InvalidIdentityToken</Code>")
         else:
-            is_role = (
+            has_role_credentials = (
                 "Credential=MADEUPROLE/" in self.headers["authorization"]
                 and self.headers["x-amz-security-token"] == "made+up"
             )
-            self.send(200 if is_role else 403, json.dumps({"SecretString": "from AWS"}))
+            self.send(
+                200 if has_role_credentials else 403, json.dumps({"SecretString": "from AWS"})
+            )
 
 
 class SecretSources(FleetCase):
     def setUp(self):
         super().setUp()
-        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Manager))
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), MockSecretManager))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
-        url, self.token = f"http://127.0.0.1:{server.server_port}", self.folder / "token"
+        url = f"http://127.0.0.1:{server.server_port}"
+        self.token_file = self.folder / "token"
         secrets = {
             "allow": ["vault:secret/", "aws:shop/"],
             "vault_url": url,
@@ -61,26 +70,26 @@ class SecretSources(FleetCase):
             "aws_sts_url": f"{url}/sts",
             "aws_role_arn": "arn:aws:iam::1:role/made-up",
         }
-        secrets |= {"aws_web_identity_token_path": str(self.token)}
-        # The webhook stands for a proxy, and must get nothing.
-        self.open(
+        secrets |= {"aws_web_identity_token_path": str(self.token_file)}
+        # Use the webhook receiver as the proxy, so that any proxied request is recorded.
+        self.start_control_plane(
             {f"secrets.{key}": value for key, value in secrets.items()}
-            | {"egress.proxy": f"http://{self.site.webhook}"}
+            | {"egress.proxy": f"http://{self.installation.webhook}"}
         )
 
-    def create(self, source):
+    def create_secret(self, source):
         status, body = self.api.exchange(
             "POST", "/api/v1/secrets", {"name": "A", "hosts": ["example.com"], "source": source}
         )
         return status, body.decode()
 
-    def test_standby_of_vault_on_loopback_is_followed_without_the_proxy(self):
-        self.assertIn("deleted or destroyed", self.create("vault:secret/data/deleted")[1])
-        self.assertEqual(self.create("vault:secret/data/shop")[0], 201)
+    def test_vault_standby_redirect_on_loopback_bypasses_proxy(self):
+        self.assertIn("deleted or destroyed", self.create_secret("vault:secret/data/deleted")[1])
+        self.assertEqual(self.create_secret("vault:secret/data/shop")[0], 201)
         self.assertEqual(self.notifications, [])
 
-    def test_role_of_aws_is_assumed_with_the_present_token(self):
-        self.token.write_text("expired")
-        self.assertIn("InvalidIdentityToken", self.create("aws:shop/key")[1])
-        self.token.write_text("of-the-pod\n")
-        self.assertEqual(self.create("aws:shop/key")[0], 201)
+    def test_aws_role_is_assumed_with_current_token(self):
+        self.token_file.write_text("expired")
+        self.assertIn("InvalidIdentityToken", self.create_secret("aws:shop/key")[1])
+        self.token_file.write_text("of-the-pod\n")
+        self.assertEqual(self.create_secret("aws:shop/key")[0], 201)

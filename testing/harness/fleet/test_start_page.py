@@ -1,4 +1,4 @@
-"""The start page names what is wrong, where and since when."""
+"""Tests that the dashboard shows what is failing, in which regions, and since when."""
 
 import asyncio
 import time
@@ -10,33 +10,37 @@ from harness.clock import wait_for
 from harness.installation import SHORT_WAITS
 
 from .browser import Browser
-from .case import DEADLINE, FleetCase
+from .case import TIMEOUT, FleetCase
 
-SLOW, WELL, OFFLINE = REGIONS = ("ap-south", "eu-west", "us-east")
-# The usual delay of each monitor, in seconds. A band reaches twice as high, so the jitter of a busy machine stays within it.
-DELAYS = {"cart": 0.5, "login": 0.3}
+SLOW_REGION = "ap-south"
+HEALTHY_REGION = "eu-west"
+OFFLINE_REGION = "us-east"
+REGIONS = (SLOW_REGION, HEALTHY_REGION, OFFLINE_REGION)
+# Each monitor's normal response time, in seconds. The slowdown threshold is twice the baseline,
+# which leaves room for jitter on a busy machine.
+BASELINE_DELAYS = {"cart": 0.5, "login": 0.3}
 SLOW_DELAY = 1.2
 
 
 class StartPage(FleetCase):
-    async def answer(self, headers, _body):
+    async def handle_request(self, headers, _body):
         monitor, region, _ = headers["x-hyperverge-check"].split("/")
-        await asyncio.sleep(SLOW_DELAY if region == self.slow else DELAYS[monitor])
+        await asyncio.sleep(SLOW_DELAY if region == self.slow_region else BASELINE_DELAYS[monitor])
         return 503 if monitor in self.failing else 200
 
-    def has_bands(self):
-        bands = [
-            one["band"]
+    def has_baselines(self):
+        baselines = [
+            region["band"]
             for monitor in self.api.items("region-comparison")
-            for one in monitor["regions"]
+            for region in monitor["regions"]
         ]
-        return sum(map(bool, bands)) == len(DELAYS) * len(REGIONS)
+        return sum(map(bool, baselines)) == len(BASELINE_DELAYS) * len(REGIONS)
 
-    @pytest.mark.slow
-    def test_four_situations_and_sorting(self):
-        self.slow = None
-        self.open(SHORT_WAITS)
-        self.site.connect_agents(REGIONS)
+    @pytest.mark.slow_region
+    def test_dashboard_describes_and_sorts_problems(self):
+        self.slow_region = None
+        self.start_control_plane(SHORT_WAITS)
+        self.installation.connect_agents(REGIONS)
         browser = Browser(self, "start-page.mjs")
         browser.wait_until_ready()
         self.api.create(
@@ -47,20 +51,26 @@ class StartPage(FleetCase):
                 "config": {"url": f"http://{free_address(self.host)}/"},
             },
         )
-        for name in DELAYS:
-            self.monitor(name, interval="2s", timeout="2s", notify=["hook", "chat"])
-        wait_for("a band for each monitor and region", self.has_bands, 2 * DEADLINE)
 
-        def show(situation, place):
+        for name in BASELINE_DELAYS:
+            self.create_monitor(name, interval="2s", timeout="2s", notify=["hook", "chat"])
+        wait_for("a baseline for each monitor and region", self.has_baselines, 2 * TIMEOUT)
+
+        def expect_situation(situation, place):
             browser.step({"situation": situation, "place": place, "began": time.time() * 1000})
 
-        show("calm", WELL)
-        self.slow = SLOW
-        show("slow", SLOW)
-        self.slow = None
-        self.site.agents.pop(OFFLINE).stop(kill=True)
+        expect_situation("calm", HEALTHY_REGION)
+        self.slow_region = SLOW_REGION
+        expect_situation("slow", SLOW_REGION)
+
+        self.slow_region = None
+        self.installation.agents.pop(OFFLINE_REGION).stop(kill=True)
         self.failing.add("login")
-        began = time.time() * 1000
-        for situation, place in (("outage", WELL), ("channel", "chat"), ("offline", OFFLINE)):
-            browser.step({"situation": situation, "place": place, "began": began})
-        browser.expect({"situation": "sorting", "place": WELL})
+        started_at = time.time() * 1000
+        for situation, place in (
+            ("outage", HEALTHY_REGION),
+            ("channel", "chat"),
+            ("offline", OFFLINE_REGION),
+        ):
+            browser.step({"situation": situation, "place": place, "began": started_at})
+        browser.expect({"situation": "sorting", "place": HEALTHY_REGION})

@@ -1,4 +1,4 @@
-"""OpenTelemetry: the header of checks, and the spans of the control plane."""
+"""Tests the `traceparent` header on checks, and the control plane's OpenTelemetry spans."""
 
 import os
 import socket
@@ -22,37 +22,39 @@ from harness.clock import wait_for
 from harness.collector import Collector
 from harness.http_servers import Servers
 
-from .case import DEADLINE, PROGRAMS, FleetCase
+from .case import BIN_DIR, TIMEOUT, FleetCase
 
 SECRET = "pl4nted-s3cret"
-PAGE = "https://traces.example.com/trace/"
-TRACED = {"trace": True, "trace_url": PAGE + "{trace_id}"}
+TRACE_URL_PREFIX = "https://traces.example.com/trace/"
+TRACING_FIELDS = {"trace": True, "trace_url": TRACE_URL_PREFIX + "{trace_id}"}
 
 
-class Service:
-    """A server with OpenTelemetry's SDK. Its answers repeat the secret."""
+class TracedService:
+    """A server instrumented with the OpenTelemetry SDK. Its responses contain `SECRET`."""
 
     def __init__(self, name: str, collector: Collector, status: int) -> None:
         provider = TracerProvider(resource=Resource({"service.name": name}))
         provider.add_span_processor(
             SimpleSpanProcessor(OTLPSpanExporter(f"{collector.url}/v1/traces"))
         )
-        self.tracer, self.status = provider.get_tracer(name), status
-        self.url = f"http://{Servers().listen(FleetCase.host, self.answer, SECRET.encode())}/{SECRET}?key={SECRET}"
+        self.tracer = provider.get_tracer(name)
+        self.status = status
+        address = Servers().listen(FleetCase.host, self.handle_request, SECRET.encode())
+        self.url = f"http://{address}/{SECRET}?key={SECRET}"
 
-    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
         status = self.status
         with self.tracer.start_as_current_span(f"answer {status}", extract(headers)):
             return status
 
 
-class Recorder(health_pb2_grpc.HealthServicer):
-    """Keeps the `traceparent` of each request, over HTTP and gRPC."""
+class TraceparentRecorder(health_pb2_grpc.HealthServicer):
+    """Records the `traceparent` header of each HTTP and gRPC request."""
 
     def __init__(self) -> None:
         self.headers: list[str | None] = []
 
-    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
         self.headers.append(headers.get("traceparent"))
         return 200
 
@@ -70,82 +72,102 @@ class Tracing(FleetCase):
         for name in [name for name in os.environ if name.startswith(("OTEL_", "ROTEL_"))]:
             del os.environ[name]
 
-    def open_with(self, endpoint: str, **variables: str) -> None:
+    def start_with_exporter(self, endpoint: str, **variables: str) -> None:
         os.environ.update(
             OTEL_EXPORTER_OTLP_ENDPOINT=endpoint, OTEL_BSP_SCHEDULE_DELAY="100", **variables
         )
-        self.open({"log.level": "info,hyperverge_control_plane::api=debug"})
-        self.site.connect_agent("eu")
+        self.start_control_plane({"log.level": "info,hyperverge_control_plane::api=debug"})
+        self.installation.connect_agent("eu")
 
     def is_logged(self, *texts: str) -> bool:
-        lines = self.plane.log.read_text().splitlines()
+        lines = self.control_plane.log.read_text().splitlines()
         return any(all(text in line for text in texts) for line in lines)
 
-    def assert_links(self, monitor: str, trace: str) -> None:
-        (result,) = (one for one in self.results(monitor) if one["trace_id"] == trace)
-        self.assertEqual((result["outcome"], result["trace_url"]), ("fail", PAGE + trace))
+    def assert_result_links_to_trace(self, monitor: str, trace: str) -> None:
+        (result,) = (result for result in self.results(monitor) if result["trace_id"] == trace)
+        self.assertEqual(
+            (result["outcome"], result["trace_url"]), ("fail", TRACE_URL_PREFIX + trace)
+        )
         environment = {
-            "HYPERVERGE_URL": f"http://{self.site.address}",
+            "HYPERVERGE_URL": f"http://{self.installation.address}",
             "HYPERVERGE_TOKEN": self.api.token,
         }
-        command = [PROGRAMS / "hyperverge", "monitors", "results", monitor, "--limit=200"]
-        self.assertIn(PAGE + trace, subprocess.check_output(command, env=environment, text=True))
+        command = [BIN_DIR / "hyperverge", "monitors", "results", monitor, "--limit=200"]
+        self.assertIn(
+            TRACE_URL_PREFIX + trace, subprocess.check_output(command, env=environment, text=True)
+        )
 
     def test_one_trace_leads_from_check_to_webhook_across_a_restart(self) -> None:
-        collector = Collector(self.site)
-        shop, receiver = Service("shop", collector, 500), Service("receiver", collector, 503)
-        rarely = {"OTEL_TRACES_SAMPLER": "traceidratio", "OTEL_TRACES_SAMPLER_ARG": "1e-9"}
-        self.open_with(collector.url, OTEL_EXPORTER_OTLP_COMPRESSION="gzip", **rarely)
+        collector = Collector(self.installation)
+        shop = TracedService("shop", collector, 500)
+        receiver = TracedService("receiver", collector, 503)
+        rare_sampling = {"OTEL_TRACES_SAMPLER": "traceidratio", "OTEL_TRACES_SAMPLER_ARG": "1e-9"}
+        self.start_with_exporter(
+            collector.url, OTEL_EXPORTER_OTLP_COMPRESSION="gzip", **rare_sampling
+        )
         self.api.create(
             "channels", {"name": "own", "kind": "webhook", "config": {"url": receiver.url}}
         )
-        monitor = self.monitor(
-            "shop", target=shop.url, http={"auth": {"bearer": SECRET}}, notify=["own"], **TRACED
-        )
-        refused = collector.ancestry(collector.find(name="notify webhook", is_error=True))
-        self.plane.stop(kill=False)
-        receiver.status, os.environ["OTEL_SERVICE_NAME"] = 200, "restarted"
-        self.plane.start()
 
-        way = collector.ancestry(collector.find(service="receiver", name="answer 200"))
-        check, _, incident, attempt, _ = way
+        monitor = self.create_monitor(
+            "shop",
+            target=shop.url,
+            http={"auth": {"bearer": SECRET}},
+            notify=["own"],
+            **TRACING_FIELDS,
+        )
+        failed_chain = collector.ancestry(collector.find(name="notify webhook", is_error=True))
+        self.control_plane.stop(kill=False)
+
+        receiver.status = 200
+        os.environ["OTEL_SERVICE_NAME"] = "restarted"
+        self.control_plane.start()
+
+        delivered_chain = collector.ancestry(collector.find(service="receiver", name="answer 200"))
+        check, _, incident, attempt, _ = delivered_chain
         self.assertEqual(
-            [span.name for span in way[:4]],
+            [span.name for span in delivered_chain[:4]],
             ["check", "ingest", "incident opened", "notify webhook"],
         )
-        self.assertEqual(way[:3], refused[:3])
+        self.assertEqual(delivered_chain[:3], failed_chain[:3])
         self.assertEqual((check.service, check.is_error), ("hyperverge-control-plane", True))
         self.assertEqual((attempt.service, attempt.is_error), ("restarted", False))
         self.assertEqual(
             [check.attributes[f"hyperverge.{key}"] for key in ("monitor.name", "region")],
             ["shop", "eu"],
         )
+
         for name in ("connect", "processing", "answer 500"):
             collector.find(trace=check.trace, parent=check.id, name=name)
         for message in ("a check changed an incident", "delivered"):
-            wait_for(
-                message, lambda message=message: self.is_logged(message, check.trace), DEADLINE
-            )
+            wait_for(message, lambda message=message: self.is_logged(message, check.trace))
 
-        changes = {span.trace for span in collector.spans if span.name.startswith("incident ")}
-        self.assertEqual({span.trace for span in collector.spans if span.name == "check"}, changes)
+        incident_traces = {
+            span.trace for span in collector.spans if span.name.startswith("incident ")
+        }
+        self.assertEqual(
+            {span.trace for span in collector.spans if span.name == "check"}, incident_traces
+        )
+
         failed = self.api.call(
             "GET", f"incidents/{incident.attributes['hyperverge.incident.id']}/evidence"
         )["failed"]
-        collector.find(service="shop", trace=failed["trace_url"].removeprefix(PAGE))
+        collector.find(service="shop", trace=failed["trace_url"].removeprefix(TRACE_URL_PREFIX))
         self.api.call("PATCH", f"regions/{self.api.items('regions')[0]['id']}", {"name": "europe"})
-        self.assert_links(monitor, check.trace)
+        self.assert_result_links_to_trace(monitor, check.trace)
         self.assertNotIn(SECRET.encode(), b"".join(collector.bodies))
 
-    def test_request_joins_its_caller_and_shows_no_secret(self) -> None:
-        collector = Collector(self.site)
-        self.open_with(collector.url)
-        self.monitor("plain", target=f"http://{self.target}/{SECRET}")
+    def test_api_request_joins_caller_trace_without_leaking_secrets(self) -> None:
+        collector = Collector(self.installation)
+        self.start_with_exporter(collector.url)
+        self.create_monitor("plain", target=f"http://{self.target}/{SECRET}")
         collector.find(name="check", is_error=False)
         self.api.exchange("GET", f"/{SECRET}/{SECRET}")
-        unsampled, sampled, parent = "1" * 32, "2" * 32, "3" * 16
+        unsampled = "1" * 32
+        sampled = "2" * 32
+        parent = "3" * 16
         for header in ("nonsense", f"00-{unsampled}-{parent}-00", f"00-{sampled}-{parent}-01"):
-            connection = HTTPConnection(self.site.address, timeout=DEADLINE)
+            connection = HTTPConnection(self.installation.address, timeout=TIMEOUT)
             self.addCleanup(connection.close)
             connection.request(
                 "GET", f"/api/v1/monitors/{SECRET}?key={SECRET}", headers={"traceparent": header}
@@ -158,49 +180,54 @@ class Tracing(FleetCase):
             ("GET /api/v1/monitors/{id}", 401),
         )
         self.assertNotIn(unsampled, [span.trace for span in collector.spans])
-        wait_for("the trace id in the log", lambda: self.is_logged("answered", sampled), DEADLINE)
+        wait_for("the trace id in the log", lambda: self.is_logged("answered", sampled))
         for secret in (SECRET, self.api.token, *OWNER.values()):
             self.assertNotIn(secret.encode(), b"".join(collector.bodies))
 
     def test_hanging_collector_delays_neither_notification_nor_shutdown(self) -> None:
         collector = self.enterContext(socket.create_server((self.host, 0)))
-        collector.settimeout(DEADLINE)
+        collector.settimeout(TIMEOUT)
         variables = {
             "OTEL_EXPORTER_OTLP_HEADERS": f"x-key={SECRET}",
             "OTEL_EXPORTER_OTLP_TIMEOUT": "600000",
         }
-        self.open_with(
+        self.start_with_exporter(
             f"http://{self.host}:{collector.getsockname()[1]}",
             OTEL_BSP_MAX_QUEUE_SIZE="4",
             **variables,
         )
+
         export = self.enterContext(collector.accept()[0])
         self.assertIn(f"x-key: {SECRET}".encode(), export.recv(65536))
         self.failing.add("shop")
-        self.monitor("shop", notify=["hook"], **TRACED)
-        # Whatever waited for room in the queue would miss the deadline.
+        self.create_monitor("shop", notify=["hook"], **TRACING_FIELDS)
+        # Overflow the span queue. If a full queue blocked requests, these calls would time out.
         for _ in range(50):
             self.api.items("monitors")
-        wait_for("the notification", lambda: self.notifications, DEADLINE)
-        start, process = time.time(), self.plane.process
-        self.plane.stop(kill=False)
+        wait_for("the notification", lambda: self.notifications)
+
+        start = time.time()
+        process = self.control_plane.process
+        self.control_plane.stop(kill=False)
         self.assertLess(time.time() - start, 4)
         self.assertEqual(process.returncode, 0)
         self.assertTrue(self.is_logged("failed to export the remaining spans"))
         self.assertFalse(self.is_logged(SECRET))
 
     def test_each_kind_sends_its_trace_even_without_export(self) -> None:
-        self.open_with(f"http://{self.site.webhook}", OTEL_EXPORTER_OTLP_PROTOCOL="grpc")
-        self.assertTrue(self.is_logged("must be http/protobuf"))
-        recorder, server = Recorder(), grpc.server(ThreadPoolExecutor(1))
-        health_pb2_grpc.add_HealthServicer_to_server(recorder, server)
-        port, address = (
-            server.add_insecure_port(f"{self.host}:0"),
-            Servers().listen(self.host, recorder.answer),
+        self.start_with_exporter(
+            f"http://{self.installation.webhook}", OTEL_EXPORTER_OTLP_PROTOCOL="grpc"
         )
+        self.assertTrue(self.is_logged("must be http/protobuf"))
+
+        recorder = TraceparentRecorder()
+        server = grpc.server(ThreadPoolExecutor(1))
+        health_pb2_grpc.add_HealthServicer_to_server(recorder, server)
+        port = server.add_insecure_port(f"{self.host}:0")
+        address = Servers().listen(self.host, recorder.handle_request)
         server.start()
         self.addCleanup(server.stop, 0)
-        plain = {"name": "one", "target": f"http://{address}/"}
+        untraced = {"name": "one", "target": f"http://{address}/"}
         for requests, fields in (
             (1, {}),
             (
@@ -210,24 +237,26 @@ class Tracing(FleetCase):
             (1, {"kind": "websocket", "target": f"ws://{address}/"}),
             (1, {"kind": "grpc", "target": f"{self.host}:{port}"}),
         ):
-            (result,) = self.api.call("POST", "checks", plain | TRACED | fields)["items"]
+            (result,) = self.api.call("POST", "checks", untraced | TRACING_FIELDS | fields)["items"]
             self.assertEqual(
-                [PAGE + one.split("-")[1] for one in recorder.headers],
+                [TRACE_URL_PREFIX + header.split("-")[1] for header in recorder.headers],
                 [result["trace_url"]] * requests,
             )
             recorder.headers.clear()
-        self.assertNotIn("trace_id", self.api.call("POST", "checks", plain)["items"][0])
+        self.assertNotIn("trace_id", self.api.call("POST", "checks", untraced)["items"][0])
         self.assertEqual(recorder.headers, [None])
 
         for rule, fields in (
             ("is only supported for", {"kind": "tcp", "target": address}),
             ("its own traceparent", {"http": {"headers": {"TraceParent": "x"}}}),
-            ("must be a URL", {"trace_url": PAGE}),
+            ("must be a URL", {"trace_url": TRACE_URL_PREFIX}),
             ("must be a URL", {"trace_url": "javascript:{trace_id}"}),
-            ("single braces", {"trace_url": PAGE + "{{trace_id}}"}),
+            ("single braces", {"trace_url": TRACE_URL_PREFIX + "{{trace_id}}"}),
             ("password", {"trace_url": "https://a:b@traces.example.com/{trace_id}"}),
         ):
             self.assertIn(
                 rule.encode(),
-                self.api.exchange("POST", "/api/v1/monitors", plain | TRACED | fields)[1],
+                self.api.exchange("POST", "/api/v1/monitors", untraced | TRACING_FIELDS | fields)[
+                    1
+                ],
             )
