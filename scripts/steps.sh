@@ -41,7 +41,7 @@ wait_for_background_command() {
 # Waits for the background step and prints its output. A failure ends the script.
 finish_background_step() { step "$background_title" wait_for_background_command; }
 
-# passed SUITE
+# passed SUITE: prints a success message with the total duration.
 passed() {
     printf '\n==> %s passed in %s min %s s\n' "$1" $((SECONDS / 60)) $((SECONDS % 60))
 }

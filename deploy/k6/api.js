@@ -2,7 +2,7 @@
 import { fail, sleep } from "k6";
 import http from "k6/http";
 
-const base = `${(__ENV.HYPERVERGE_URL ?? "").trim().replace(/\/+$/, "")}/api/v1`;
+const apiUrl = `${(__ENV.HYPERVERGE_URL ?? "").trim().replace(/\/+$/, "")}/api/v1`;
 const token = (__ENV.HYPERVERGE_TOKEN ?? "").trim();
 const PAGES = [
   "monitors",
@@ -12,40 +12,40 @@ const PAGES = [
   "monitors/{id}/results",
 ];
 // How often the console polls for dashboard updates.
-const PAUSE_SECONDS = 2;
+const POLL_INTERVAL_SECONDS = 2;
 
 // A replica that does not recognise the `since` cursor tells the client to reload.
-const GONE = 410;
+const HTTP_GONE = 410;
 
-http.setResponseCallback(http.expectedStatuses(200, GONE));
+http.setResponseCallback(http.expectedStatuses(200, HTTP_GONE));
 
 // k6 only prints per-page timings for metrics with a threshold, so these thresholds always pass.
-const EACH_PAGE = Object.fromEntries(
+const PAGE_THRESHOLDS = Object.fromEntries(
   ["board", ...PAGES].map((page) => [`http_req_duration{name:${page}}`, ["min>=0"]]),
 );
 
 export const options = {
   vus: 50,
   duration: "1m",
-  thresholds: { http_req_failed: ["rate==0"], http_req_duration: ["p(95)<50"], ...EACH_PAGE },
+  thresholds: { http_req_failed: ["rate==0"], http_req_duration: ["p(95)<50"], ...PAGE_THRESHOLDS },
 };
 
 /**
  * @param {string} path
- * @param {string} name groups the requests in the results of k6
+ * @param {string} name the tag that groups requests in k6's results
  */
 function get(path, name = path) {
-  const answer = http.get(`${base}/${path}`, {
+  const response = http.get(`${apiUrl}/${path}`, {
     headers: { authorization: `Bearer ${token}` },
     tags: { name },
   });
-  if (![200, GONE].includes(answer.status))
-    fail(`GET ${path} answers ${answer.status}: ${answer.body ?? answer.error}`);
-  return answer;
+  if (![200, HTTP_GONE].includes(response.status))
+    fail(`GET ${path} returned HTTP ${response.status}: ${response.body ?? response.error}`);
+  return response;
 }
 
 /** @param {string[]} list */
-const anyOf = (list) => list[Math.floor(Math.random() * list.length)];
+const randomItem = (list) => list[Math.floor(Math.random() * list.length)];
 
 export function setup() {
   if (!__ENV.HYPERVERGE_URL || !token) fail("set HYPERVERGE_URL and HYPERVERGE_TOKEN");
@@ -55,13 +55,13 @@ export function setup() {
 }
 
 /** @type {number | undefined} */
-let since;
+let dashboardCursor;
 
 /** @param {{ ids: string[], next: number }} start */
 export default function visit({ ids, next }) {
-  sleep(2 * PAUSE_SECONDS * Math.random());
-  const changes = get(`board?since=${since ?? next}`, "board");
-  since = (changes.status === GONE ? get("board") : changes).json("next");
-  const page = anyOf(PAGES);
-  get(page.replace("{id}", anyOf(ids)), page);
+  sleep(2 * POLL_INTERVAL_SECONDS * Math.random());
+  const changes = get(`board?since=${dashboardCursor ?? next}`, "board");
+  dashboardCursor = (changes.status === HTTP_GONE ? get("board") : changes).json("next");
+  const page = randomItem(PAGES);
+  get(page.replace("{id}", randomItem(ids)), page);
 }

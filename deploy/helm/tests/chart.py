@@ -9,7 +9,7 @@ import yaml
 
 ROOT = Path(__file__).resolve().parents[3]
 CHART = ROOT / "deploy/helm/hyperverge"
-PLANE = "StatefulSet/hv-control-plane"
+CONTROL_PLANE = "StatefulSet/hv-control-plane"
 
 
 def helm_template(values, chart=CHART):
@@ -27,25 +27,25 @@ def helm_template(values, chart=CHART):
 
 
 def render(values, chart=CHART):
-    """The objects by `Kind/name`."""
-    done = helm_template(values, chart)
-    assert done.returncode == 0, f"{values}\n{done.stderr}"
+    """Renders the chart, and returns the Kubernetes objects keyed by `Kind/name`."""
+    result = helm_template(values, chart)
+    assert result.returncode == 0, f"{values}\n{result.stderr}"
     return {
         f"{item['kind']}/{item['metadata']['name']}": item
-        for item in yaml.safe_load_all(done.stdout)
+        for item in yaml.safe_load_all(result.stdout)
         if item
     }
 
 
-def pod(workload):
+def pod_spec(workload):
     return workload["spec"]["template"]["spec"]
 
 
 def containers(workload):
-    return pod(workload).get("initContainers", []) + pod(workload)["containers"]
+    return pod_spec(workload).get("initContainers", []) + pod_spec(workload)["containers"]
 
 
-def env(container):
+def env_vars(container):
     variables = {
         entry["name"]: entry.get("valueFrom", entry.get("value")) for entry in container["env"]
     }
@@ -55,8 +55,8 @@ def env(container):
     return variables
 
 
-def examples():
-    """The values files in the manual."""
+def documented_values():
+    """Returns every example values file in the documentation."""
     pages = (ROOT / "docs/operations/kubernetes.md").read_text() + (CHART / "README.md").read_text()
     guide = (ROOT / "docs/guides/discovery.md").read_text()
     discovery = re.findall(r"```yaml\n(# values.yaml.*?)```", guide, re.DOTALL)

@@ -1,21 +1,21 @@
-"""The pod of discovery, and its rights."""
+"""Tests the discovery Deployment and its RBAC permissions."""
 
 import unittest
 
 import yaml
-from chart import containers, env, pod, render
-from test_network import allowed, network
+from chart import containers, env_vars, pod_spec, render
+from test_network import allowed_peers, ip_block
 
-DISCOVERY = "Deployment/hv-discovery"
+DISCOVERY_DEPLOYMENT = "Deployment/hv-discovery"
 
 
-def with_discovery(discovery="", values=""):
+def render_with_discovery(discovery="", values=""):
     return render(
         f"{values}\ndiscovery: {{ enabled: true, source: prod, tokenSecret: api, {discovery} }}"
     )
 
 
-def rights(objects):
+def rbac_permissions(objects):
     roles = [item for item in objects.values() if item["kind"] in ("Role", "ClusterRole")]
     return {
         (role["metadata"].get("namespace"), resource, *rule["verbs"])
@@ -27,35 +27,38 @@ def rights(objects):
 
 class Discovery(unittest.TestCase):
     def test_account_may_only_list_the_chosen_kinds_and_namespaces(self):
-        self.assertEqual(rights(render("")), set())
+        self.assertEqual(rbac_permissions(render("")), set())
         self.assertEqual(
-            rights(with_discovery()),
+            rbac_permissions(render_with_discovery()),
             {(None, kind, "list") for kind in ("ingresses", "httproutes", "gateways", "services")},
         )
-        objects = with_discovery("kinds: [Ingress], namespaces: [shop]")
-        self.assertEqual(rights(objects), {("shop", "ingresses", "list")})
+        objects = render_with_discovery("kinds: [Ingress], namespaces: [shop]")
+        self.assertEqual(rbac_permissions(objects), {("shop", "ingresses", "list")})
         self.assertEqual(
-            containers(objects[DISCOVERY])[0]["args"][4:], ["--kind=Ingress", "--namespace=shop"]
+            containers(objects[DISCOVERY_DEPLOYMENT])[0]["args"][4:],
+            ["--kind=Ingress", "--namespace=shop"],
         )
 
-    def test_template_arrives_unchanged_and_replaces_the_pod(self):
-        first = with_discovery("template: { name: '{{target.name}}-a' }")
-        second = with_discovery("template: 'name: \"{{target.name}}-b\"'")
+    def test_template_is_mounted_verbatim_and_changes_restart_the_pod(self):
+        first = render_with_discovery("template: { name: '{{target.name}}-a' }")
+        second = render_with_discovery("template: 'name: \"{{target.name}}-b\"'")
         for objects, name in ((first, "{{target.name}}-a"), (second, "{{target.name}}-b")):
             self.assertEqual(
                 yaml.safe_load(objects["ConfigMap/hv-discovery"]["data"]["template.yaml"]),
                 {"name": name},
             )
             self.assertEqual(
-                pod(objects[DISCOVERY])["volumes"],
+                pod_spec(objects[DISCOVERY_DEPLOYMENT])["volumes"],
                 [{"name": "template", "configMap": {"name": "hv-discovery"}}],
             )
+
         self.assertNotEqual(
-            first[DISCOVERY]["spec"]["template"], second[DISCOVERY]["spec"]["template"]
+            first[DISCOVERY_DEPLOYMENT]["spec"]["template"],
+            second[DISCOVERY_DEPLOYMENT]["spec"]["template"],
         )
 
-    def test_pod_reaches_a_control_plane_elsewhere(self):
-        objects = with_discovery(
+    def test_pod_can_use_an_external_control_plane(self):
+        objects = render_with_discovery(
             "url: 'https://a.example'",
             "controlPlane: { enabled: false }\nauthorities: { secret: ca }",
         )
@@ -64,13 +67,14 @@ class Discovery(unittest.TestCase):
             "HYPERVERGE_TOKEN": {"secretKeyRef": {"name": "api", "key": "token"}},
             "HYPERVERGE_CA_FILE": "/etc/hyperverge-authorities/ca.crt",
         }
-        self.assertEqual(env(containers(objects[DISCOVERY])[0]), expected)
+        self.assertEqual(env_vars(containers(objects[DISCOVERY_DEPLOYMENT])[0]), expected)
 
-    def test_limited_sources_of_the_control_plane_include_the_pod(self):
-        objects = with_discovery(
-            values=f"networkPolicy: {{ controlPlane: {{ httpFrom: {network(1)} }} }}"
+    def test_restricted_ingress_still_allows_discovery(self):
+        objects = render_with_discovery(
+            values=f"networkPolicy: {{ controlPlane: {{ httpFrom: {ip_block(1)} }} }}"
         )
         self.assertEqual(
-            allowed(objects, "control-plane", "ingress")["TCP http"], {1, "agent", "discovery"}
+            allowed_peers(objects, "control-plane", "ingress")["TCP http"],
+            {1, "agent", "discovery"},
         )
-        self.assertEqual(allowed(objects, "discovery", "ingress"), {})
+        self.assertEqual(allowed_peers(objects, "discovery", "ingress"), {})

@@ -2,17 +2,17 @@
 
 import unittest
 
-from chart import containers, env, render
+from chart import containers, env_vars, render
 
-AGENT = "agents: { eu: { tokenSecret: eu } }\n"
+AGENT_VALUES = "agents: { eu: { tokenSecret: eu } }\n"
 
 
-def network(number):
+def ip_block(number):
     return f"[{{ ipBlock: {{ cidr: 10.{number}.0.0/16 }} }}]"
 
 
-def allowed(objects, name, direction):
-    """The peers for each port of a policy, or None if the policy does not limit this direction."""
+def allowed_peers(objects, name, direction):
+    """Maps each port to its allowed peers. Returns None if this direction is unrestricted."""
     spec = objects[f"NetworkPolicy/hv-{name}"]["spec"]
     if direction.title() not in spec["policyTypes"]:
         return None
@@ -25,7 +25,7 @@ def allowed(objects, name, direction):
 
 
 def peer_name(peer):
-    """The number that `network` got, or the component of the chart."""
+    """Identifies a peer by the number passed to `ip_block`, or by its component label."""
     if "ipBlock" in peer:
         return int(peer["ipBlock"]["cidr"].split(".")[1])
     return peer["podSelector"]["matchLabels"]["app.kubernetes.io/component"]
@@ -37,7 +37,7 @@ class Network(unittest.TestCase):
             ("", "false"),
             ("controlPlane: { ingress: { metrics: true } }", None),
         ):
-            variables = env(containers(render(values)["StatefulSet/hv-control-plane"])[0])
+            variables = env_vars(containers(render(values)["StatefulSet/hv-control-plane"])[0])
             self.assertEqual(variables.get("HYPERVERGE_SERVER__PROXIED_METRICS"), expected)
 
     def test_http_route_has_no_backend_for_metrics(self):
@@ -56,7 +56,7 @@ class Network(unittest.TestCase):
     def test_env_replaces_the_listen_address(self):
         objects = render("controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '[::]:4000' } }")
         self.assertEqual(
-            env(containers(objects["StatefulSet/hv-control-plane"])[0])[
+            env_vars(containers(objects["StatefulSet/hv-control-plane"])[0])[
                 "HYPERVERGE_SERVER__LISTEN"
             ],
             "[::]:4000",
@@ -81,21 +81,22 @@ class Network(unittest.TestCase):
             [rule["matches"][0]["path"]["value"] for rule in rules], ["/mon/metrics", "/mon"]
         )
 
-    def test_assigned_groups_may_ping(self):
+    def test_ping_group_range_covers_the_agent_group(self):
         for fixed, groups in (("true", "65532 65532"), ("false", "0 2147483647")):
-            agent = render(f"{AGENT}fixedIds: {fixed}")["StatefulSet/hv-agent-eu"]
+            agent = render(f"{AGENT_VALUES}fixedIds: {fixed}")["StatefulSet/hv-agent-eu"]
             self.assertEqual(
                 agent["spec"]["template"]["spec"]["securityContext"]["sysctls"][0]["value"], groups
             )
 
-    def test_ingress_leads_metrics_to_no_pod(self):
+    def test_ingress_routes_metrics_to_an_empty_service(self):
         for metrics, hidden in (("false", {"/metrics": "hv-nowhere"}), ("true", {})):
             objects = render(
-                AGENT
+                AGENT_VALUES
                 + f"controlPlane: {{ ingress: {{ enabled: true, host: a.example, metrics: {metrics} }} }}"
             )
             paths = objects["Ingress/hv-control-plane"]["spec"]["rules"][0]["http"]["paths"]
             self.assertEqual({path["pathType"] for path in paths}, {"Prefix"})
+
             services = {path["path"]: path["backend"]["service"]["name"] for path in paths}
             self.assertEqual(services, {"/": "hv-control-plane", **hidden})
             pods = [
@@ -107,47 +108,50 @@ class Network(unittest.TestCase):
                     [pod for pod in pods if selector <= pod["metadata"]["labels"].items()]
                 )
 
-    def test_defaults_open_the_control_plane_and_close_agents(self):
-        objects = render(AGENT)
+    def test_default_policy_allows_ingress_only_to_the_control_plane(self):
+        objects = render(AGENT_VALUES)
         self.assertEqual(
-            allowed(objects, "control-plane", "ingress"), {"TCP http": {"all"}, "UDP link": {"all"}}
+            allowed_peers(objects, "control-plane", "ingress"),
+            {"TCP http": {"all"}, "UDP link": {"all"}},
         )
-        self.assertEqual(allowed(objects, "agents", "ingress"), {})
-        self.assertIsNone(allowed(objects, "control-plane", "egress"))
-        self.assertIsNone(allowed(objects, "agents", "egress"))
+        self.assertEqual(allowed_peers(objects, "agents", "ingress"), {})
+        self.assertIsNone(allowed_peers(objects, "control-plane", "egress"))
+        self.assertIsNone(allowed_peers(objects, "agents", "egress"))
 
-    def test_limited_sources_include_agents_and_prometheus(self):
-        limits = f"controlPlane: {{ httpFrom: {network(1)}, linkFrom: {network(2)} }}"
-        objects = render(AGENT + f"networkPolicy: {{ prometheusFrom: {network(3)}, {limits} }}")
+    def test_restricted_ingress_still_allows_agents_and_prometheus(self):
+        limits = f"controlPlane: {{ httpFrom: {ip_block(1)}, linkFrom: {ip_block(2)} }}"
+        objects = render(
+            AGENT_VALUES + f"networkPolicy: {{ prometheusFrom: {ip_block(3)}, {limits} }}"
+        )
         self.assertEqual(
-            allowed(objects, "control-plane", "ingress"),
+            allowed_peers(objects, "control-plane", "ingress"),
             {"TCP http": {1, 3, "agent"}, "UDP link": {2, "agent"}},
         )
-        self.assertEqual(allowed(objects, "agents", "ingress"), {"TCP 4001": {3}})
+        self.assertEqual(allowed_peers(objects, "agents", "ingress"), {"TCP 4001": {3}})
         agent = containers(objects["StatefulSet/hv-agent-eu"])[-1]
-        self.assertEqual(env(agent)["HYPERVERGE_SERVER__LISTEN"], "0.0.0.0:4001")
+        self.assertEqual(env_vars(agent)["HYPERVERGE_SERVER__LISTEN"], "0.0.0.0:4001")
         self.assertEqual(agent["ports"], [{"name": "metrics", "containerPort": 4001}])
 
-    def test_limited_egress_keeps_dns_and_the_link(self):
-        egress = f"egress: [{{ to: {network(1)} }}]"
+    def test_restricted_egress_still_allows_dns_and_the_agent_link(self):
+        egress = f"egress: [{{ to: {ip_block(1)} }}]"
         objects = render(
-            f"networkPolicy: {{ dnsTo: {network(2)}, controlPlane: {{ {egress} }}, agents: {{ {egress} }} }}"
+            f"networkPolicy: {{ dnsTo: {ip_block(2)}, controlPlane: {{ {egress} }}, agents: {{ {egress} }} }}"
         )
         common = {"TCP all": {1}, "UDP 53": {2}, "TCP 53": {2}}
-        self.assertEqual(allowed(objects, "control-plane", "egress"), common)
+        self.assertEqual(allowed_peers(objects, "control-plane", "egress"), common)
         link = {"UDP 4433": {"control-plane"}, "TCP 4000": {"control-plane"}}
-        self.assertEqual(allowed(objects, "agents", "egress"), common | link)
+        self.assertEqual(allowed_peers(objects, "agents", "egress"), common | link)
 
-    def test_agents_alone_reach_quic_and_websocket_or_their_proxy(self):
+    def test_standalone_agents_may_reach_link_or_proxy_ports(self):
         for ports, link in (
             ("[]", {"UDP 4433": {2}, "TCP 443": {2}}),
             ("[{ port: 3128 }]", {"TCP 3128": {2}}),
         ):
-            agents = f"egress: [{{ to: {network(1)} }}], linkTo: {network(2)}, linkPorts: {ports}"
+            agents = f"egress: [{{ to: {ip_block(1)} }}], linkTo: {ip_block(2)}, linkPorts: {ports}"
             objects = render(
                 f"controlPlane: {{ enabled: false }}\nnetworkPolicy: {{ agents: {{ {agents} }} }}"
             )
             self.assertEqual(
-                allowed(objects, "agents", "egress"),
+                allowed_peers(objects, "agents", "egress"),
                 {"TCP all": {1}, "UDP 53": {"all"}, "TCP 53": {"all"}} | link,
             )

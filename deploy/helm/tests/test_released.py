@@ -1,4 +1,4 @@
-"""Values of the released charts still work, and Kubernetes can upgrade their workloads."""
+"""Checks that values from released charts still work, and that their workloads can be upgraded."""
 
 import shutil
 import subprocess
@@ -6,15 +6,15 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from chart import CHART, ROOT, containers, env, pod, render
+from chart import CHART, ROOT, containers, env_vars, pod_spec, render
 
 RELEASES = (ROOT / "testing/scenarios/released/releases.txt").read_text().splitlines()
-# Format 1 has no chart.
-COMMITS = [line.split()[1] for line in RELEASES if line.split()[0] not in ("#", "1")]
-AGENT = "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelector: { zone: a } } }"
-VALUES = (
+# The first release has no Helm chart.
+RELEASE_COMMITS = [line.split()[1] for line in RELEASES if line.split()[0] not in ("#", "1")]
+AGENT_VALUES = "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelector: { zone: a } } }"
+RELEASED_VALUES = (
     "",
-    AGENT,
+    AGENT_VALUES,
     "agents: []\ncontrolPlane: { env: [], link: { annotations: [] } }\nnetworkPolicy: { enabled: 'true' }",
     "agents:\nglobal: { region: eu }\nenabled: true\nx-anchors: [a]",
     "image: { tag: 123, registry: null, pullSecrets: [pull] }\nagents: { '1': { tokenSecret: a, allow: 10.0.0.0/8 } }",
@@ -36,17 +36,17 @@ agents: { eu: { tokenSecret: eu, allow: null, nodeSelector: null } }
 )
 
 
-def kept(item):
-    """What an upgrade must not change."""
+def stable_fields(item):
+    """Returns the parts of a Kubernetes object that an upgrade must not change."""
     if item["kind"] != "StatefulSet":
         return item["spec"] if item["kind"] in ("Service", "PodDisruptionBudget") else None
     main = containers(item)[-1]
     spec = {key: value for key, value in item["spec"].items() if key != "template"}
-    placement = [pod(item).get(key) for key in ("nodeSelector", "imagePullSecrets", "volumes")]
-    # This one corrects an ingress that let /metrics through.
+    placement = [pod_spec(item).get(key) for key in ("nodeSelector", "imagePullSecrets", "volumes")]
+    # This variable was added deliberately, to stop the ingress from exposing /metrics.
     variables = {
         name: value
-        for name, value in env(main).items()
+        for name, value in env_vars(main).items()
         if name != "HYPERVERGE_SERVER__PROXIED_METRICS"
     }
     return (
@@ -61,22 +61,25 @@ def kept(item):
 
 class Released(unittest.TestCase):
     def released_charts(self):
-        for commit in COMMITS:
-            folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for commit in RELEASE_COMMITS:
+            directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
             archive = subprocess.check_output(["git", "archive", commit, "deploy/helm"], cwd=ROOT)
-            subprocess.run(["tar", "--extract", "--directory", folder], input=archive, check=True)
-            yield commit, folder / "deploy/helm/hyperverge"
+            subprocess.run(
+                ["tar", "--extract", "--directory", directory], input=archive, check=True
+            )
+            yield commit, directory / "deploy/helm/hyperverge"
 
     def assert_upgrades(self, values, released, chart):
-        old, new = render(values, released), render(values, chart)
+        old = render(values, released)
+        new = render(values, chart)
         self.assertLessEqual(new.keys() - old.keys(), {"Service/hv-nowhere"})
         for name, item in old.items():
-            self.assertEqual(kept(item), kept(new[name]), f"{name} with {values}")
+            self.assertEqual(stable_fields(item), stable_fields(new[name]), f"{name} with {values}")
 
     def test_released_values_render_the_same_workloads(self):
         for commit, released in self.released_charts():
             with self.subTest(commit):
-                for values in VALUES:
+                for values in RELEASED_VALUES:
                     self.assert_upgrades(values, released, CHART)
 
     def test_reuse_values_works_without_the_new_defaults(self):
@@ -84,4 +87,4 @@ class Released(unittest.TestCase):
             with self.subTest(commit):
                 chart = shutil.copytree(CHART, released.parent / "reused")
                 shutil.copy(released / "values.yaml", chart)
-                self.assert_upgrades(AGENT, released, chart)
+                self.assert_upgrades(AGENT_VALUES, released, chart)

@@ -1,1 +1,1 @@
-"""Measurements of time, memory and accuracy. Each has a campaign, and fails if it misses a goal."""
+"""Speed, memory and accuracy benchmarks. Each runs as a campaign and fails if it misses a goal."""

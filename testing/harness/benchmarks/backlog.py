@@ -1,7 +1,8 @@
-"""Measures how much a backlog delays live alerts. The exit code is 1 if it delays one by more than 10 s.
+"""Measures how much a result backlog delays live alerts, and fails above 10 s.
 
-The control plane is stopped until each agent holds 60 results of each monitor: an hour of checks at one a minute.
-A shorter `--interval` makes the wait shorter, and the live load afterwards higher.
+The control plane is stopped until each agent has buffered 60 results per monitor, which takes an
+hour at the default interval. A shorter `--interval` shortens the wait, but increases the live load
+afterwards.
 """
 
 import argparse
@@ -19,34 +20,35 @@ from harness.clock import sleep, wait_for
 from harness.installation import Installation, new_installation
 from harness.limits import REGIONS
 
-RESULTS = 60
-LONGEST_DELAY = 10.0
-HOSTS = 100
-APPLIED_AT_ONCE = 1_000
-# One of these monitors fails after the other.
-WITNESSES = 100
-DEADLINE = 900.0
+BACKLOG_RESULTS_PER_MONITOR = 60
+MAX_EXTRA_DELAY_SECONDS = 10.0
+TARGET_HOST_COUNT = 100
+APPLY_BATCH_SIZE = 1_000
+# Each measurement of the alert delay uses up one canary monitor.
+CANARY_COUNT = 100
+TIMEOUT_SECONDS = 900.0
 
 
-def listen(installation: Installation) -> list[str]:
+def start_tcp_targets(installation: Installation) -> list[str]:
     """Starts targets that only accept connections, and returns their addresses."""
-    selector, addresses = selectors.DefaultSelector(), []
-    for _ in range(HOSTS):
+    selector = selectors.DefaultSelector()
+    addresses = []
+    for _ in range(TARGET_HOST_COUNT):
         server = socket.create_server((next(installation.target_hosts), 0), backlog=1024)
         selector.register(server, selectors.EVENT_READ, server)
         addresses.append("{}:{}".format(*server.getsockname()))
 
-    def accept() -> None:
+    def accept_forever() -> None:
         while True:
             for key, _ in selector.select():
                 key.data.accept()[0].close()
 
-    threading.Thread(target=accept, daemon=True).start()
+    threading.Thread(target=accept_forever, daemon=True).start()
     return addresses
 
 
-class Witness:
-    """A monitor whose outage begins on request."""
+class CanaryMonitor:
+    """A monitor whose target can be shut down to measure the time until its alert arrives."""
 
     def __init__(self, installation: Installation, number: int) -> None:
         self.installation = installation
@@ -63,80 +65,106 @@ class Witness:
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self) -> None:
-        """Connections that nobody accepts fill the queue, and then the memory that the host has for TCP."""
+        """Drains the accept queue, which would otherwise exhaust the host's TCP memory."""
         with suppress(OSError):
             while True:
                 self.server.accept()[0].close()
 
-    def delay(self) -> float:
+    def measure_alert_delay(self) -> float:
         """Closes the target, and returns the seconds until the webhook is notified."""
-        if any(one.monitor == self.id for one in list(self.installation.notifications.values())):
+        if any(
+            notification.monitor == self.id
+            for notification in list(self.installation.notifications.values())
+        ):
             raise AssertionError("a healthy monitor was notified")
         self.server.shutdown(socket.SHUT_RDWR)
         self.server.close()
-        start, notified = time.time(), self.installation.notifications
+
+        start = time.time()
+        notifications = self.installation.notifications
         wait_for(
             "an alert",
-            lambda: any(one.monitor == self.id for one in list(notified.values())),
-            DEADLINE,
+            lambda: any(
+                notification.monitor == self.id for notification in list(notifications.values())
+            ),
+            TIMEOUT_SECONDS,
         )
         return time.time() - start
 
 
-def stored(installation: Installation) -> float:
+def stored_result_count(installation: Installation) -> float:
     return installation.api.metric(STORED)
 
 
 def oldest_heartbeat(installation: Installation) -> float:
     return min(
-        datetime.fromisoformat(one["last_heartbeat_at"]).timestamp()
-        for one in installation.api.items("agents")
+        datetime.fromisoformat(agent["last_heartbeat_at"]).timestamp()
+        for agent in installation.api.items("agents")
     )
 
 
-def measure(installation: Installation, monitors: int, interval: int) -> bool:
+def measure(installation: Installation, monitor_count: int, interval: int) -> bool:
     installation.connect_agents(REGIONS)
     cpu_seconds = installation.control_plane.cpu_seconds
-    targets, rate = listen(installation), monitors * len(REGIONS) / interval
-    witnesses = [Witness(installation, number) for number in range(WITNESSES)]
-    shared = {"kind": "Monitor", "type": "tcp", "interval": f"{interval}s", "timeout": "1s"}
+    targets = start_tcp_targets(installation)
+    results_per_second = monitor_count * len(REGIONS) / interval
+    canaries = [CanaryMonitor(installation, number) for number in range(CANARY_COUNT)]
+    common_fields = {"kind": "Monitor", "type": "tcp", "interval": f"{interval}s", "timeout": "1s"}
     resources = [
-        {**shared, "name": f"m-{n}", "target": targets[n % HOSTS]} for n in range(monitors)
+        {**common_fields, "name": f"m-{index}", "target": targets[index % TARGET_HOST_COUNT]}
+        for index in range(monitor_count)
     ]
-    for first in range(0, monitors, APPLIED_AT_ONCE):
+
+    for offset in range(0, monitor_count, APPLY_BATCH_SIZE):
         installation.api.call(
-            "POST", "apply", {"source": "load", "resources": resources[first:][:APPLIED_AT_ONCE]}
+            "POST", "apply", {"source": "load", "resources": resources[offset:][:APPLY_BATCH_SIZE]}
         )
+
     sleep(2 * interval + 20)
-    before = cpu_seconds(), stored(installation)
-    usual = min(witnesses.pop().delay() for _ in range(3))
-    cost = (cpu_seconds() - before[0]) / (stored(installation) - before[1])
+    cpu_before = cpu_seconds()
+    results_before = stored_result_count(installation)
+    baseline_delay = min(canaries.pop().measure_alert_delay() for _ in range(3))
+    cpu_per_result = (cpu_seconds() - cpu_before) / (
+        stored_result_count(installation) - results_before
+    )
     print(
-        f"at rest: {cost * 1e6:.0f} µs of processor time for a result, an alert after {usual:.1f} s",
+        f"at rest: {cpu_per_result * 1e6:.0f} µs of processor time for a result, an alert after {baseline_delay:.1f} s",
         flush=True,
     )
 
     with installation.control_plane_absent(kill=False):
-        left = time.time()
-        sleep(RESULTS * interval)
-    returned, delays = time.time(), []
+        stopped_at = time.time()
+        sleep(BACKLOG_RESULTS_PER_MONITOR * interval)
+    restarted_at = time.time()
+    delays = []
     installation.api.log_in()
-    # Agents try to connect less often after a long absence. That is no delay by the backlog.
-    wait_for("the agents to connect", lambda: oldest_heartbeat(installation) > left, DEADLINE)
-    connected = time.time()
-    while witnesses and stored(installation) < 0.98 * rate * (
-        RESULTS * interval + time.time() - returned
+
+    # Agents back off during a long outage. Exclude that wait, because the backlog doesn't cause it.
+    wait_for(
+        "the agents to connect",
+        lambda: oldest_heartbeat(installation) > stopped_at,
+        TIMEOUT_SECONDS,
+    )
+    connected_at = time.time()
+    while canaries and stored_result_count(installation) < 0.98 * results_per_second * (
+        BACKLOG_RESULTS_PER_MONITOR * interval + time.time() - restarted_at
     ):
-        delays.append(witnesses.pop().delay())
+        delays.append(canaries.pop().measure_alert_delay())
         print(
-            f"an alert after {delays[-1]:.1f} s, at {stored(installation):.0f} stored results",
+            f"an alert after {delays[-1]:.1f} s, at {stored_result_count(installation):.0f} stored results",
             flush=True,
         )
-    took, results = time.time() - connected, stored(installation)
-    print(f"{results:.0f} results in {took:.0f} s, {cpu_seconds() / results * 1e6:.0f} µs for each")
-    delays += [witnesses.pop().delay() for _ in range(min(3, len(witnesses)))]
-    print(f"{len(delays)} alerts; the slowest came {max(delays) - usual:.1f} s later than at rest")
-    return max(delays) - usual <= LONGEST_DELAY
+
+    elapsed = time.time() - connected_at
+    results = stored_result_count(installation)
+    print(
+        f"{results:.0f} results in {elapsed:.0f} s, {cpu_seconds() / results * 1e6:.0f} µs for each"
+    )
+    delays += [canaries.pop().measure_alert_delay() for _ in range(min(3, len(canaries)))]
+    print(
+        f"{len(delays)} alerts; the slowest came {max(delays) - baseline_delay:.1f} s later than at rest"
+    )
+    return max(delays) - baseline_delay <= MAX_EXTRA_DELAY_SECONDS
 
 
 def main() -> int:
@@ -144,9 +172,9 @@ def main() -> int:
         prog="python3 -m harness.benchmarks.backlog", description=__doc__
     )
     parser.add_argument(
-        "programs", type=Path, help="the folder with the control plane and the agent"
+        "programs", type=Path, help="the directory that contains the control plane and the agent"
     )
-    parser.add_argument("--monitors", type=int, default=10_000 - WITNESSES)
+    parser.add_argument("--monitors", type=int, default=10_000 - CANARY_COUNT)
     parser.add_argument("--interval", type=int, default=60, help="seconds")
     options = parser.parse_args()
     with new_installation(options.programs) as installation:

@@ -1,4 +1,4 @@
-"""Converts files of each format, and then ten times as large ones. The exit code is 1 if that costs over 12 times the CPU time."""
+"""Checks that importing a file ten times as large takes at most twelve times the CPU time."""
 
 import json
 import resource
@@ -8,13 +8,15 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-COUNT, GROWTH, RUNS = 800, 12, 3
+BASE_MONITOR_COUNT = 800
+MAX_GROWTH_FACTOR = 12
+RUNS = 3
 MAX_ROWS = 200_000
-# Their names differ only beyond the length of a name. They are converted, and never asked.
-URL = "https://shop.example/" + "a" * 80
+# Long enough that the monitor names collide after truncation. The URL is never requested.
+LONG_URL = "https://shop.example/" + "a" * 80
 
 
-def openapi(count: int) -> object:
+def openapi_document(count: int) -> object:
     def operation(number: int) -> object:
         schema = {"$ref": f"#/components/schemas/s{number}"}
         return {
@@ -22,97 +24,107 @@ def openapi(count: int) -> object:
         }
 
     schemas = {
-        f"s{n}": {"properties": {"owner": {"$ref": "#/components/schemas/s0"}}}
-        for n in range(count)
+        f"s{index}": {"properties": {"owner": {"$ref": "#/components/schemas/s0"}}}
+        for index in range(count)
     }
-    paths = {f"/{'a' * 80}/{n}": operation(n) for n in range(count)}
+    paths = {f"/{'a' * 80}/{index}": operation(index) for index in range(count)}
     return {
         "openapi": "3.0.0",
-        "servers": [{"url": URL}],
+        "servers": [{"url": LONG_URL}],
         "paths": paths,
         "components": {"schemas": schemas},
     }
 
 
-def blackbox(count: int) -> object:
+def blackbox_config(count: int) -> object:
     rules = [{"source_labels": ["__address__"], "target_label": "__param_target"}]
-    static = [{"targets": [f"{URL}/{n}" for n in range(count)]}]
+    static_configs = [{"targets": [f"{LONG_URL}/{index}" for index in range(count)]}]
     return {
         "scrape_configs": [
             {
                 "job_name": "a",
                 "metrics_path": "/probe",
-                "static_configs": static,
+                "static_configs": static_configs,
                 "relabel_configs": rules,
             }
         ]
     }
 
 
-FORMATS: dict[str, Callable[[int], object]] = {
+INPUT_GENERATORS: dict[str, Callable[[int], object]] = {
     "gatus": lambda count: {
         "endpoints": [
-            {"name": f"{URL}{n}", "url": URL, "conditions": ["[BODY].a == 1"]} for n in range(count)
+            {"name": f"{LONG_URL}{index}", "url": LONG_URL, "conditions": ["[BODY].a == 1"]}
+            for index in range(count)
         ]
     },
     "uptime-kuma": lambda count: {
-        "monitorList": [{"id": n, "name": URL, "type": "http", "url": URL} for n in range(count)]
+        "monitorList": [
+            {"id": index, "name": LONG_URL, "type": "http", "url": LONG_URL}
+            for index in range(count)
+        ]
     },
     "openstatus": lambda count: {
-        f"{URL}{n}": {"kind": "http", "request": {"url": URL}} for n in range(count)
+        f"{LONG_URL}{index}": {"kind": "http", "request": {"url": LONG_URL}}
+        for index in range(count)
     },
-    "blackbox": blackbox,
-    "openapi": openapi,
+    "blackbox": blackbox_config,
+    "openapi": openapi_document,
     "postman": lambda count: {
-        "item": [{"name": f"{URL}{n}", "request": URL} for n in range(count)]
+        "item": [{"name": f"{LONG_URL}{index}", "request": LONG_URL} for index in range(count)]
     },
-    "urls": lambda count: "".join(f"{URL}/{n}\n" for n in range(count)),
+    "urls": lambda count: "".join(f"{LONG_URL}/{index}\n" for index in range(count)),
 }
 
 
-def cpu_seconds(program: Path, kind: str, count: int) -> float:
-    def spent() -> float:
+def import_cpu_seconds(cli: Path, kind: str, count: int) -> float:
+    def child_cpu_seconds() -> float:
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
-        content = FORMATS[kind](count)
+        content = INPUT_GENERATORS[kind](count)
         file.write(content if isinstance(content, str) else json.dumps(content))
         file.flush()
-        before = spent()
-        done = subprocess.run(
-            [program, "import", kind, file.name], capture_output=True, text=True, check=False
+        before = child_cpu_seconds()
+        result = subprocess.run(
+            [cli, "import", kind, file.name], capture_output=True, text=True, check=False
         )
-        assert done.stdout.count("kind: Monitor") == count, done.stderr[-500:]
-        return spent() - before
+        assert result.stdout.count("kind: Monitor") == count, result.stderr[-500:]
+        return child_cpu_seconds() - before
 
 
-def import_longest_list(program: Path) -> None:
+def import_longest_list(cli: Path) -> None:
     """Fails unless a list at the row limit can be imported with 1 GiB of memory."""
     rows = "".join(
-        f"Shop {n},https://shop{n}.example/health,30s,200,ok,team=a\n" for n in range(MAX_ROWS)
+        f"Shop {index},https://shop{index}.example/health,30s,200,ok,team=a\n"
+        for index in range(MAX_ROWS)
     )
-    command = ["prlimit", f"--as={1 << 30}", str(program), "import", "urls", "-"]
-    done = subprocess.run(
+    command = ["prlimit", f"--as={1 << 30}", str(cli), "import", "urls", "-"]
+    result = subprocess.run(
         command,
         input=f"name,url,interval,status,text,tags\n{rows}",
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.stdout.count("kind: Monitor") == MAX_ROWS, done.stderr[-500:]
+    assert result.stdout.count("kind: Monitor") == MAX_ROWS, result.stderr[-500:]
 
 
 def main() -> int:
-    program, growths = Path(sys.argv[1]) / "hyperverge", []
-    for kind in FORMATS:
-        few, many = (
-            min(cpu_seconds(program, kind, count) for _ in range(RUNS))
-            for count in (COUNT, 10 * COUNT)
+    cli = Path(sys.argv[1]) / "hyperverge"
+    growth_factors = []
+    for kind in INPUT_GENERATORS:
+        small_seconds, large_seconds = (
+            min(import_cpu_seconds(cli, kind, count) for _ in range(RUNS))
+            for count in (BASE_MONITOR_COUNT, 10 * BASE_MONITOR_COUNT)
         )
-        growths.append(many / few)
-        print(f"{kind}: {few:.2f} s and {many:.2f} s, {many / few:.1f} times", flush=True)
-    import_longest_list(program)
-    return int(max(growths) > GROWTH)
+        growth_factors.append(large_seconds / small_seconds)
+        print(
+            f"{kind}: {small_seconds:.2f} s and {large_seconds:.2f} s, {large_seconds / small_seconds:.1f} times",
+            flush=True,
+        )
+    import_longest_list(cli)
+    return int(max(growth_factors) > MAX_GROWTH_FACTOR)
 
 
 if __name__ == "__main__":

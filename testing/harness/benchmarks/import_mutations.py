@@ -1,4 +1,7 @@
-"""Imports mutated files under memory and time limits. Each must be converted or rejected, without a crash. No target is contacted."""
+"""Imports randomly mutated files under memory and time limits.
+
+The CLI must convert or reject each file without crashing. No target is contacted.
+"""
 
 import json
 import random
@@ -10,12 +13,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-MEMORY_BYTES = 1 << 30
-CPU_SECONDS = 10
-WALL_SECONDS = 300
+MEMORY_LIMIT_BYTES = 1 << 30
+CPU_LIMIT_SECONDS = 10
+TIMEOUT_SECONDS = 300
 MAX_TEXT_CHARS = 200_000
 
-LISTS = [
+SEED_URL_LISTS = [
     (
         "ID,Type,Status,Friendly Name,URL/IP,Keyword Type,Keyword Value,Port,Interval\n"
         '1,Keyword,Up,"A, b",https://a.example/?q=1,exists,Error,,5\n2,Port,Paused,c,2001:db8::1,,,25,60\n3,Heartbeat,Up,d,,,,,\n'
@@ -28,12 +31,12 @@ LISTS = [
     "# Ours\nshop=https://u:p@a.example/x?a=1\n- [Blog](https://b.example)\ntcp://c.example:25 Mail\nd.example\n",
     '{"monitors": [{"friendly_name": "a", "url": "a.example", "type": 2, "keyword_type": 1, "keyword_value": "b", "tags": ["c"]}]}',
 ]
-SCRIPT = """const body = pm.response.json(), {id} = body; // A comment.
+SEED_TEST_SCRIPT = """const body = pm.response.json(), {id} = body; // A comment.
 if (pm.response.code === 200 && body.token) { pm.environment.set("token", `Bearer ${body.token}`) } else { pm.expect.fail() }
 pm.test("a", function () { pm.response.to.have.status(200); pm.expect(body.items[0].name).to.be.a("string").and.not.match(/^a+/i) });
 body.items.forEach(item => pm.expect(item).to.have.property("id", 1 + 2)); pm.response.to.have.jsonSchema({type: "object"});
 tests["b"] = !responseBody.has("c") || responseTime < 200;"""
-BODIES = [
+SEED_REQUEST_BODIES = [
     {
         "mode": "raw",
         "raw": '{"id": "{{$guid}}" /* a */, "n": {{$randomInt}}}',
@@ -45,7 +48,7 @@ BODIES = [
     },
     {"mode": "graphql", "graphql": {"query": "query A { a }", "variables": '{"a": 1}'}},
 ]
-TOKENS = [
+MUTATION_TOKENS = [
     *"\"'`,;|\t\n\r\\/()[]{}.!=#:%-0é🧀\0\ufeff",
     "://",
     "{{",
@@ -63,42 +66,47 @@ TOKENS = [
 ]
 
 
-def mutate_text(draw: random.Random, text: str) -> str:
-    for _ in range(draw.choice([1, 1, 2, 6])):
-        start = draw.randint(0, len(text))
-        end = start + draw.choice([0, 0, 1, 5, 40])
-        piece = draw.choice(
-            ["", draw.choice(TOKENS), text[start:end], text[draw.randint(0, len(text)) :][:20]]
+def mutate_text(rng: random.Random, text: str) -> str:
+    for _ in range(rng.choice([1, 1, 2, 6])):
+        start = rng.randint(0, len(text))
+        end = start + rng.choice([0, 0, 1, 5, 40])
+        piece = rng.choice(
+            [
+                "",
+                rng.choice(MUTATION_TOKENS),
+                text[start:end],
+                text[rng.randint(0, len(text)) :][:20],
+            ]
         )
-        text = (text[:start] + piece * draw.choice([1, 1, 1, 1, 2, 40, 3000]) + text[end:])[
+        text = (text[:start] + piece * rng.choice([1, 1, 1, 1, 2, 40, 3000]) + text[end:])[
             :MAX_TEXT_CHARS
         ]
     return text
 
 
-def mutate_json(draw: random.Random, value: object) -> object:
-    if draw.random() < 0.004:
-        return draw.choice([None, -1, True, "", [], {}, [value]])
+def mutate_json(rng: random.Random, value: object) -> object:
+    if rng.random() < 0.004:
+        return rng.choice([None, -1, True, "", [], {}, [value]])
     if isinstance(value, dict):
         return {
-            key: mutate_json(draw, child) for key, child in value.items() if draw.random() > 0.005
+            key: mutate_json(rng, child) for key, child in value.items() if rng.random() > 0.005
         }
     if isinstance(value, list):
-        return [mutate_json(draw, child) for child in value * (20 if draw.random() < 0.01 else 1)]
-    if isinstance(value, str) and draw.random() < 0.02 + len(value) / 1000:
-        return mutate_text(draw, value)
+        return [mutate_json(rng, child) for child in value * (20 if rng.random() < 0.01 else 1)]
+    if isinstance(value, str) and rng.random() < 0.02 + len(value) / 1000:
+        return mutate_text(rng, value)
     return value
 
 
-def mutated_list(draw: random.Random) -> bytes:
-    return mutate_text(draw, draw.choice(LISTS)).encode(
-        draw.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"]), "replace"
+def mutated_list(rng: random.Random) -> bytes:
+    return mutate_text(rng, rng.choice(SEED_URL_LISTS)).encode(
+        rng.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"]), "replace"
     )
 
 
-def mutated_collection(draw: random.Random) -> bytes:
+def mutated_collection(rng: random.Random) -> bytes:
     events = [
-        {"listen": "test", "script": {"exec": SCRIPT.splitlines()}},
+        {"listen": "test", "script": {"exec": SEED_TEST_SCRIPT.splitlines()}},
         {
             "listen": "prerequest",
             "script": {"exec": "pm.variables.set('page', 'a' + pm.environment.get('host'))"},
@@ -107,7 +115,7 @@ def mutated_collection(draw: random.Random) -> bytes:
     login = {
         "method": "POST",
         "url": "{{base}}/login",
-        "body": draw.choice(BODIES),
+        "body": rng.choice(SEED_REQUEST_BODIES),
         "header": "Cookie: a=b\nCookie: c=d",
     }
     url = {
@@ -116,11 +124,11 @@ def mutated_collection(draw: random.Random) -> bytes:
         "variable": [{"key": "id", "value": "1"}],
         "query": [{"key": "a", "value": "{{page}}"}],
     }
-    scheme = draw.choice(["apikey", "basic", "bearer", "oauth2"])
+    scheme = rng.choice(["apikey", "basic", "bearer", "oauth2"])
     credentials = [
         {"key": key, "value": "{{token}}"} for key in ("token", "accessToken", "value", "password")
     ]
-    read = {"name": "Read", "request": {"url": url}, "event": events}
+    read_request = {"name": "Read", "request": {"url": url}, "event": events}
     collection = {
         "info": {"name": "Shop"},
         "variable": [
@@ -129,10 +137,10 @@ def mutated_collection(draw: random.Random) -> bytes:
         ],
         "item": [
             {"name": "Sign in", "request": login, "event": events},
-            {"item": [read], "auth": {"type": scheme, scheme: credentials}},
+            {"item": [read_request], "auth": {"type": scheme, scheme: credentials}},
         ],
     }
-    return json.dumps(mutate_json(draw, collection)).encode()
+    return json.dumps(mutate_json(rng, collection)).encode()
 
 
 GENERATORS: dict[str, Callable[[random.Random], bytes]] = {
@@ -141,32 +149,33 @@ GENERATORS: dict[str, Callable[[random.Random], bytes]] = {
 }
 
 
-def run_import(program: str, importer: str, path: Path) -> str:
+def run_import(cli: str, importer: str, path: Path) -> str:
     command = [
         "prlimit",
-        f"--as={MEMORY_BYTES}",
-        f"--cpu={CPU_SECONDS}",
+        f"--as={MEMORY_LIMIT_BYTES}",
+        f"--cpu={CPU_LIMIT_SECONDS}",
         "--core=0",
-        program,
+        cli,
         "import",
         importer,
         str(path),
     ]
+
     try:
-        result = subprocess.run(command, capture_output=True, check=False, timeout=WALL_SECONDS)
+        result = subprocess.run(command, capture_output=True, check=False, timeout=TIMEOUT_SECONDS)
     except subprocess.TimeoutExpired:
         return "failed"
     return {0: "converted", 1: "rejected"}.get(result.returncode, "failed")
 
 
-def fuzz(program: str, importer: str, seconds: float, directory: Path) -> bool:
-    draw = random.Random()
+def fuzz(cli: str, importer: str, seconds: float, directory: Path) -> bool:
+    rng = random.Random()
     outcomes: Counter[str] = Counter()
     path = directory / f"{importer}-input"
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
-        path.write_bytes(GENERATORS[importer](draw))
-        outcome = run_import(program, importer, path)
+        path.write_bytes(GENERATORS[importer](rng))
+        outcome = run_import(cli, importer, path)
         outcomes[outcome] += 1
         if outcome == "failed":
             print("failed:", path.rename(directory / f"{importer}-{outcomes.total()}"), flush=True)
@@ -175,12 +184,12 @@ def fuzz(program: str, importer: str, seconds: float, directory: Path) -> bool:
 
 
 def main() -> int:
-    program, seconds, directory = sys.argv[1:]
+    cli, seconds, directory = sys.argv[1:]
     Path(directory).mkdir(parents=True, exist_ok=True)
     with ThreadPoolExecutor() as pool:
         results = list(
             pool.map(
-                lambda importer: fuzz(program, importer, float(seconds), Path(directory)),
+                lambda importer: fuzz(cli, importer, float(seconds), Path(directory)),
                 GENERATORS,
             )
         )

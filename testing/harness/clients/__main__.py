@@ -16,17 +16,19 @@ from pathlib import Path
 from ..clock import Broken
 from ..installation import Installation
 from .cases import all_cases, create_dependencies, require_coverage
-from .client import Client, Json, run
+from .client import Client, Json, run_command
 from .python_client import PythonClient
 from .round_trip import RoundTrips
 from .typescript_client import TypeScriptClient
 
 ROOT = Path(__file__).resolve().parents[3]
 GUIDE = (ROOT / "docs/guides/api-clients.md").read_text()
-TSC = "tsc --strict --noEmit --skipLibCheck --target es2022 --module preserve --types node"
+TYPECHECK_COMMAND = (
+    "tsc --strict --noEmit --skipLibCheck --target es2022 --module preserve --types node"
+)
 
 
-def code_block(language: str) -> str:
+def guide_code_block(language: str) -> str:
     [block] = re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
     return str(block)
 
@@ -40,12 +42,12 @@ class Workspace:
 
     def generate(self, output: str) -> None:
         [command] = [line for line in GUIDE.splitlines() if f" -o {output}" in line]
-        run(self.directory, *shlex.split(command.removeprefix("npx ")))
+        run_command(self.directory, *shlex.split(command.removeprefix("npx ")))
 
     def run_example(self, language: str, interpreter: str, file: str) -> None:
-        (self.directory / file).write_text(code_block(language))
-        output = run(self.directory, interpreter, file, env=self.env)
-        if output != code_block("text"):
+        (self.directory / file).write_text(guide_code_block(language))
+        output = run_command(self.directory, interpreter, file, env=self.env)
+        if output != guide_code_block("text"):
             raise Broken(f"the guide's example printed {output!r}")
 
     def run_round_trips(self, client: Client) -> None:
@@ -60,6 +62,7 @@ class Workspace:
             # The Python models raise ValueError when they reject a value.
             except (Broken, ValueError) as error:
                 failures.append(f"{case.collection} {case.body.get('name', '')}: {error}")
+
         if failures:
             raise Broken("\n".join(failures))
         round_trips.check_other_responses()
@@ -70,7 +73,8 @@ class Workspace:
 def check_python(workspace: Workspace) -> None:
     workspace.generate("python-client")
     workspace.run_example("python", sys.executable, "python-client/example.py")
-    url, token = workspace.env["HYPERVERGE_URL"], workspace.env["HYPERVERGE_TOKEN"]
+    url = workspace.env["HYPERVERGE_URL"]
+    token = workspace.env["HYPERVERGE_TOKEN"]
     workspace.run_round_trips(PythonClient(workspace.directory / "python-client", url, token))
 
 
@@ -88,7 +92,7 @@ def check_typescript(workspace: Workspace) -> None:
         client = TypeScriptClient(driver)
         workspace.run_round_trips(client)
     (directory / "recorded.ts").write_text("\n".join(dict.fromkeys(client.type_checks)))
-    run(directory, *TSC.split(), "example.ts", "driver.ts", "recorded.ts")
+    run_command(directory, *TYPECHECK_COMMAND.split(), "example.ts", "driver.ts", "recorded.ts")
 
 
 def check_go(workspace: Workspace) -> None:
@@ -102,7 +106,7 @@ def check_go(workspace: Workspace) -> None:
         "GOTOOLCHAIN": "local",
         "CGO_ENABLED": "0",
     }
-    run(workspace.directory / "go-client", "go", "build", ".", env=env)
+    run_command(workspace.directory / "go-client", "go", "build", ".", env=env)
 
 
 CHECKS: dict[str, Callable[[Workspace], None]] = {
@@ -121,6 +125,7 @@ def check(language: str, binaries: Path, directory: Path) -> None:
         installation.control_plane.shut_down()
         installation.control_plane.start_and_wait("--roles", "api")
         installation.sign_in()
+
         document = installation.api.call("GET", "openapi.json")
         (directory / "openapi.json").write_text(json.dumps(document))
         env = {
@@ -138,6 +143,7 @@ def main() -> int:
         "output", type=Path, help="the directory for the generated clients and the logs"
     )
     parser.add_argument("languages", nargs="+", choices=CHECKS)
+
     arguments = parser.parse_args()
 
     status = 0

@@ -7,30 +7,30 @@ from datetime import UTC, datetime, timedelta
 from ..api import Api
 from ..clock import Broken
 from .client import Json
-from .monitors import MONITORS, NESTED_PATCHES, URL
+from .monitors import MONITORS, NESTED_PATCHES, TARGET_URL
 
-ZONE = "Europe/London"
+TIME_ZONE = "Europe/London"
 LABELS = {"team": "payments", "tier": "1"}
-SELECTION: Json = {"monitors": ["shop"], "labels": LABELS}
+MONITOR_SELECTOR: Json = {"monitors": ["shop"], "labels": LABELS}
 LOGO = base64.b64encode(b'<svg xmlns="http://www.w3.org/2000/svg"/>').decode()
 
 
 @dataclass(frozen=True)
-class Case:
+class ResourceCase:
     collection: str
     body: Json
     # Merge patches that each change one field. An editable resource needs at least one.
     patches: list[Json] = field(default_factory=list)
 
 
-def in_hours(hours: int) -> str:
+def hours_from_now(hours: int) -> str:
     return (datetime.now(UTC) + timedelta(hours=hours)).strftime("%Y-%m-%dT%H:00:00Z")
 
 
 def create_dependencies(api: Api) -> None:
     api.create("regions", {"name": "east"})
     api.create("regions", {"name": "west"})
-    api.create("monitors", {"name": "shop", "target": URL, "labels": LABELS})
+    api.create("monitors", {"name": "shop", "target": TARGET_URL, "labels": LABELS})
     api.create(
         "channels", {"name": "manager", "kind": "email", "config": {"to": ["manager@example.com"]}}
     )
@@ -40,7 +40,7 @@ def create_dependencies(api: Api) -> None:
     )
 
 
-def channel_cases(receiver: str) -> list[Case]:
+def channel_cases(receiver: str) -> list[ResourceCase]:
     url = {"url": f"{receiver}/api/webhooks/123/0123456789abcdef0123"}
     server = {"url": receiver}
     configs: list[tuple[str, Json]] = [
@@ -82,16 +82,16 @@ def channel_cases(receiver: str) -> list[Case]:
             },
         ),
     ]
-    shared = {
+    common_fields = {
         "default": False,
         "enabled": False,
-        "time_zone": ZONE,
+        "time_zone": TIME_ZONE,
         "templates": {"title": "{{headline}}", "text": "{{summary}}"},
     }
 
     cases = []
     for index, (kind, config) in enumerate(configs):
-        body: Json = {"name": f"{kind}-{index}", "kind": kind, "config": config, **shared}
+        body: Json = {"name": f"{kind}-{index}", "kind": kind, "config": config, **common_fields}
         patches: list[Json] = [{"templates": {"title": "Alert"}}]
         if kind == "email":
             # This name collides with a fixed path, so the responses contain `warnings`.
@@ -99,11 +99,11 @@ def channel_cases(receiver: str) -> list[Case]:
         if kind == "telegram":
             body["remind_every"] = "2h"
             patches += [{"config": {"chat_id": "-1005678"}}, {"config": {"topic_id": None}}]
-        cases.append(Case("channels", body, patches))
+        cases.append(ResourceCase("channels", body, patches))
     return cases
 
 
-def alerting_cases() -> list[Case]:
+def alerting_cases() -> list[ResourceCase]:
     route = {
         "name": "payments",
         "channels": ["hook"],
@@ -115,17 +115,21 @@ def alerting_cases() -> list[Case]:
             "subject": ["monitor"],
         },
         "hours": [
-            {"from": "09:00", "until": "17:00", "on": ["monday", "friday"], "time_zone": ZONE}
+            {"from": "09:00", "until": "17:00", "on": ["monday", "friday"], "time_zone": TIME_ZONE}
         ],
     }
-    period = {"matchers": SELECTION, "starts_at": in_hours(24), "ends_at": in_hours(26)}
+    period = {
+        "matchers": MONITOR_SELECTOR,
+        "starts_at": hours_from_now(24),
+        "ends_at": hours_from_now(26),
+    }
     schedules = {
         "once": None,
-        "weekly": {"on": ["sunday"], "time_zone": ZONE, "until": in_hours(2400)},
-        "monthly": {"monthly": ["first sunday", 15], "time_zone": ZONE},
+        "weekly": {"on": ["sunday"], "time_zone": TIME_ZONE, "until": hours_from_now(2400)},
+        "monthly": {"monthly": ["first sunday", 15], "time_zone": TIME_ZONE},
     }
     return [
-        Case(
+        ResourceCase(
             "routes",
             route,
             [
@@ -134,9 +138,11 @@ def alerting_cases() -> list[Case]:
                 {"hours": None},
             ],
         ),
-        Case("silences", {"comment": "Known issue", **period}, [{"comment": "Fix under way"}]),
+        ResourceCase(
+            "silences", {"comment": "Known issue", **period}, [{"comment": "Fix under way"}]
+        ),
         *(
-            Case(
+            ResourceCase(
                 "maintenance-windows",
                 {"name": name, "repeats": repeats, **period},
                 [{"name": f"{name} upgrade"}],
@@ -146,8 +152,13 @@ def alerting_cases() -> list[Case]:
     ]
 
 
-def reporting_cases() -> list[Case]:
-    shared = {"name": "payments", "title": "Payments", "time_zone": ZONE, **SELECTION}
+def reporting_cases() -> list[ResourceCase]:
+    common_fields = {
+        "name": "payments",
+        "title": "Payments",
+        "time_zone": TIME_ZONE,
+        **MONITOR_SELECTOR,
+    }
     objective = {
         "target": 99.95,
         "window": "month",
@@ -168,71 +179,80 @@ def reporting_cases() -> list[Case]:
         "networks": ["192.0.2.0/24"],
         "embed_in": ["https://example.com"],
         "maintenance": "named",
-        "links": [{"title": "Help", "url": URL}],
+        "links": [{"title": "Help", "url": TARGET_URL}],
         "response_times": [{"region": "east", "label": "East"}],
         "outage_delay": "5m",
         "parts": [{"name": "Support", "state": "disrupted"}],
         "groups": [{"name": "Web", "parts": [{"name": "Shop", "monitors": ["shop"]}]}],
     }
     post = {"page": "main", "title": "Checkout", "parts": ["Shop"]}
-    update = {"at": in_hours(-1), "text": "First line\nSecond line"}
+    update = {"at": hours_from_now(-1), "text": "First line\nSecond line"}
     incident = {
         "kind": "incident",
-        "starts_at": in_hours(-2),
+        "starts_at": hours_from_now(-2),
         "updates": [{**update, "state": "found"}],
     }
     maintenance = {
         "kind": "maintenance",
-        "starts_at": in_hours(24),
-        "ends_at": in_hours(26),
+        "starts_at": hours_from_now(24),
+        "ends_at": hours_from_now(26),
         "updates": [{**update, "state": "planned"}],
     }
     now = datetime.now(UTC).isoformat(timespec="milliseconds")
     return [
-        Case("objectives", {**shared, **objective}, [{"target": 99.5}, {"labels": {"tier": "2"}}]),
-        Case("report-schedules", {**shared, **schedule}, [{"title": None}]),
-        Case(
+        ResourceCase(
+            "objectives",
+            {**common_fields, **objective},
+            [{"target": 99.5}, {"labels": {"tier": "2"}}],
+        ),
+        ResourceCase("report-schedules", {**common_fields, **schedule}, [{"title": None}]),
+        ResourceCase(
             "corrections",
             {
                 "kind": "exclude",
                 "reason": "Drill",
-                "starts_at": in_hours(-2),
+                "starts_at": hours_from_now(-2),
                 "ends_at": now,
-                **SELECTION,
+                **MONITOR_SELECTOR,
             },
         ),
-        Case("status-pages", page, [{"title": "Shop status"}, {"colour": None}]),
+        ResourceCase("status-pages", page, [{"title": "Shop status"}, {"colour": None}]),
         *(
-            Case("status-posts", {**post, **details}, [{"title": "Payments"}])
+            ResourceCase("status-posts", {**post, **details}, [{"title": "Payments"}])
             for details in (incident, maintenance)
         ),
     ]
 
 
-def all_cases(receiver: str) -> list[Case]:
+def all_cases(receiver: str) -> list[ResourceCase]:
     """`receiver` is the base URL for every channel."""
     return [
         *(
-            Case("monitors", body, [{"title": "Renamed"}, *NESTED_PATCHES.get(body["name"], [])])
+            ResourceCase(
+                "monitors", body, [{"title": "Renamed"}, *NESTED_PATCHES.get(body["name"], [])]
+            )
             for body in MONITORS
         ),
         *channel_cases(receiver),
         *alerting_cases(),
         *reporting_cases(),
-        Case(
+        ResourceCase(
             "secrets",
             {"name": "key", "hosts": ["a.example.com", "b.example.com"], "value": "example"},
             [{"hosts": ["a.example.com"]}],
         ),
-        Case("regions", {"name": "office", "private": True}, [{"name": "warehouse"}]),
-        Case("api-tokens", {"name": "pipeline", "role": "editor", "expires_at": in_hours(48)}),
-        Case("enrollment-tokens", {"region": "east", "uses": 3, "ephemeral": True}),
+        ResourceCase("regions", {"name": "office", "private": True}, [{"name": "warehouse"}]),
+        ResourceCase(
+            "api-tokens", {"name": "pipeline", "role": "editor", "expires_at": hours_from_now(48)}
+        ),
+        ResourceCase("enrollment-tokens", {"region": "east", "uses": 3, "ephemeral": True}),
     ]
 
 
-def require_coverage(cases: list[Case], document: Json) -> None:
+def require_coverage(cases: list[ResourceCase], document: Json) -> None:
     """Fails if the document has a resource, monitor kind or channel kind without a case."""
-    paths, schemas = document["paths"], document["components"]["schemas"]
+    paths = document["paths"]
+    schemas = document["components"]["schemas"]
     required = {
         path.removeprefix("/api/v1/")
         for path in paths

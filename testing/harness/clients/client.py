@@ -1,4 +1,4 @@
-"""The interface through which the round trips use a generated client."""
+"""The common interface of the generated clients."""
 
 import subprocess
 from dataclasses import dataclass
@@ -18,8 +18,8 @@ class Call:
     merge: bool = False
     # Whether the body is a patch of a few fields, rather than a whole resource.
     is_partial: bool = False
-    # The operation that returned the body, if the call writes a response back.
-    read_by: str | None = None
+    # If the call sends a previous response back unchanged, the operation that returned it.
+    source_operation: str | None = None
 
 
 class Client(Protocol):
@@ -27,7 +27,7 @@ class Client(Protocol):
         """Returns the HTTP status, and the response as the client parsed it."""
 
 
-def run(directory: Path, *command: str, env: dict[str, str] | None = None) -> str:
+def run_command(directory: Path, *command: str, env: dict[str, str] | None = None) -> str:
     result = subprocess.run(
         command, cwd=directory, env=env, capture_output=True, text=True, check=False
     )

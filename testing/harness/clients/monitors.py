@@ -1,17 +1,17 @@
-"""Monitors of every kind. Their options differ from the defaults, so that a lost field changes the stored monitor."""
+"""Monitors of every kind, with non-default options so that a dropped field is detected."""
 
 from .client import Json
 
-URL = "https://shop.example.com/api"
+TARGET_URL = "https://shop.example.com/api"
 HOST = "shop.example.com"
 LOGIN = {"username": "monitor", "password": "example password"}
 SCHEMA = {"type": "object", "required": ["id"], "properties": {"id": {"type": ["integer", "null"]}}}
-AUTH: Json = {
+AUTH_SCHEMES: Json = {
     "basic": LOGIN,
     "digest": LOGIN,
     "bearer": "example-token",
     "oauth2": {
-        "token_url": f"{URL}/token",
+        "token_url": f"{TARGET_URL}/token",
         "client_id": "id",
         "client_secret": "example",
         "scopes": ["read"],
@@ -25,7 +25,7 @@ AUTH: Json = {
         "service": "s3",
     },
 }
-HTTP: Json = {
+HTTP_OPTIONS: Json = {
     "interval": "30s",
     "timeout": "8s",
     "regions": ["east", "west"],
@@ -47,7 +47,7 @@ HTTP: Json = {
         "node_header": "x-served-by",
         "placeholders": True,
         "redirects": 2,
-        "redirects_within": URL,
+        "redirects_within": TARGET_URL,
         "verify": False,
         "version": "2",
     },
@@ -116,24 +116,24 @@ TCP_STEPS = [
 
 def monitor(name: str, target: str, **options: object) -> Json:
     """The first word of the name is the monitor's kind."""
-    shared = {
+    common_fields = {
         "title": "Café",
         "labels": {"team": "payments", "tier": "1"},
         "notify": ["hook"],
-        "runbook": f"{URL}/runbook",
+        "runbook": f"{TARGET_URL}/runbook",
     }
-    return {"name": name, "kind": name.split("-")[0], "target": target, **shared, **options}
+    return {"name": name, "kind": name.split("-")[0], "target": target, **common_fields, **options}
 
 
 MONITORS = [
-    monitor("http", URL, **HTTP),
+    monitor("http", TARGET_URL, **HTTP_OPTIONS),
     *(
-        monitor(f"http-{scheme.replace('_', '-')}", URL, http={"auth": {scheme: value}})
-        for scheme, value in AUTH.items()
+        monitor(f"http-{scheme.replace('_', '-')}", TARGET_URL, http={"auth": {scheme: value}})
+        for scheme, value in AUTH_SCHEMES.items()
     ),
     monitor(
         "http-graphql",
-        URL,
+        TARGET_URL,
         http={
             "graphql": {
                 "query": "query A { shop }",
@@ -145,7 +145,7 @@ MONITORS = [
     ),
     monitor(
         "http-stream",
-        URL,
+        TARGET_URL,
         interval=45,
         timeout=5,
         expect={"status": "3xx"},

@@ -1,4 +1,4 @@
-"""Takes a resource through its life cycle with a generated client, and verifies each step with raw HTTP requests."""
+"""Creates, edits and deletes resources with a generated client, and verifies them over raw HTTP."""
 
 import json
 import re
@@ -8,42 +8,45 @@ from typing import Any
 
 from ..api import OWNER, Api
 from ..clock import Broken
-from .cases import Case
+from .cases import ResourceCase
 from .client import Call, Client, Json
 
 TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\dT")
 
 
-def leaves(value: Any, path: str = "") -> Json:
+def flatten(value: Any, path: str = "") -> Json:
     """Maps the path of each scalar to its value. Null is the same as an absent field."""
     if isinstance(value, dict | list):
         children = value.items() if isinstance(value, dict) else enumerate(value)
         return {
             inner: leaf
             for key, child in children
-            for inner, leaf in leaves(child, f"{path}/{key}").items()
+            for inner, leaf in flatten(child, f"{path}/{key}").items()
         }
     if isinstance(value, str) and TIMESTAMP.match(value):
         return {path: datetime.fromisoformat(value)}
     return {} if value is None else {path: value}
 
 
-def require_fields(step: str, expected: Json, actual: Json, allow_more: bool = False) -> None:
-    wanted, found = leaves(expected), leaves(actual)
-    paths = sorted(wanted if allow_more else wanted | found)
-    wrong = [
-        f"{path} is {found.get(path)!r}, not {wanted.get(path)!r}"
+def assert_fields_match(step: str, expected: Json, actual: Json, allow_extra: bool = False) -> None:
+    expected_fields = flatten(expected)
+    actual_fields = flatten(actual)
+    paths = sorted(expected_fields if allow_extra else expected_fields | actual_fields)
+    mismatches = [
+        f"{path} is {actual_fields.get(path)!r}, not {expected_fields.get(path)!r}"
         for path in paths
-        if found.get(path) != wanted.get(path)
+        if actual_fields.get(path) != expected_fields.get(path)
     ]
-    if wrong:
-        raise Broken(f"{step}: {'; '.join(wrong)}")
+    if mismatches:
+        raise Broken(f"{step}: {'; '.join(mismatches)}")
 
 
-def merged(original: Any, patch: Any) -> Any:
+def apply_merge_patch(original: Any, patch: Any) -> Any:
     if not isinstance(original, dict) or not isinstance(patch, dict):
         return patch
-    return original | {name: merged(original.get(name), value) for name, value in patch.items()}
+    return original | {
+        name: apply_merge_patch(original.get(name), value) for name, value in patch.items()
+    }
 
 
 @dataclass
@@ -67,53 +70,50 @@ class RoundTrips:
             )
         return response
 
-    def check(self, case: Case) -> None:
-        collection, item = (
-            self.operations(case.collection),
-            self.operations(f"{case.collection}/{{id}}"),
-        )
+    def check(self, case: ResourceCase) -> None:
+        collection = self.operations(case.collection)
+        item = self.operations(f"{case.collection}/{{id}}")
         resource_id = self.send(Call(collection["post"], body=case.body))["id"]
         path = f"{case.collection}/{resource_id}"
         stored = self.api.call("GET", path)
-        read = self.send(Call(item["get"], resource_id))
+        fetched = self.send(Call(item["get"], resource_id))
         # Python models fill in the documented defaults for fields that a response omits.
-        require_fields("GET", stored, read, allow_more=True)
+        assert_fields_match("GET", stored, fetched, allow_extra=True)
+
         if not self.send(Call(collection["get"]))["items"]:
             raise Broken("the list is empty")
 
         if "put" in item:
-            self.check_updates(case, stored, read)
+            self.check_updates(case, stored, fetched)
         else:
-            require_fields("POST", case.body, stored, allow_more=True)
+            assert_fields_match("POST", case.body, stored, allow_extra=True)
 
         self.send(Call(item["delete"], resource_id))
         status, text = self.api.exchange("GET", f"/api/v1/{path}")
         if status != 404 and json.loads(text).get("state") != "expired":
             raise Broken(f"DELETE left {text.decode()}")
 
-    def check_updates(self, case: Case, stored: Json, read: Json) -> None:
-        item, path = (
-            self.operations(f"{case.collection}/{{id}}"),
-            f"{case.collection}/{stored['id']}",
-        )
+    def check_updates(self, case: ResourceCase, stored: Json, fetched: Json) -> None:
+        item = self.operations(f"{case.collection}/{{id}}")
+        path = f"{case.collection}/{stored['id']}"
         # A write that changes nothing keeps the revision, so this also compares the redacted values.
         self.api.call("PUT", path, case.body)
-        require_fields("POST", self.api.call("GET", path), stored)
+        assert_fields_match("POST", self.api.call("GET", path), stored)
 
-        put = Call(item["put"], stored["id"], read, read_by=item["get"])
+        put = Call(item["put"], stored["id"], fetched, source_operation=item["get"])
         patch = replace(put, operation=item["patch"])
         write_backs = [put, patch, replace(patch, merge=True)]
         for call in write_backs:
             self.send(call)
-            require_fields(
+            assert_fields_match(
                 f"{call.operation} (merge={call.merge})", stored, self.api.call("GET", path)
             )
 
         for change in case.patches:
             self.send(Call(item["patch"], stored["id"], change, merge=True, is_partial=True))
-            expected = merged(stored, change) | {"revision": stored["revision"] + 1}
+            expected = apply_merge_patch(stored, change) | {"revision": stored["revision"] + 1}
             stored = self.api.call("GET", path)
-            require_fields(
+            assert_fields_match(
                 f"PATCH {change}", expected | {"updated_at": stored["updated_at"]}, stored
             )
 
@@ -127,7 +127,7 @@ class RoundTrips:
         result = self.send(
             Call("apply", body={"source": "clients", "strict": True, "resources": [resource]})
         )
-        require_fields(
+        assert_fields_match(
             "apply", self.api.call("GET", "routes/applied"), result["resources"][0]["resource"]
         )
 
@@ -155,6 +155,7 @@ class RoundTrips:
             "auth/join",
             {"token": invitation.partition("#")[2], "password": OWNER["password"]},
         )
+
         user_id = next(
             user["id"] for user in self.send(Call("list_people"))["items"] if user["email"] == email
         )
@@ -163,9 +164,9 @@ class RoundTrips:
             ("person", user_id, f"people/{user_id}", {"role": "editor"}),
             ("organisation", None, "organisation", {"name": "Renamed"}),
         ]:
-            read = self.send(Call(f"get_{noun}", resource_id)) | change
-            self.send(Call(f"change_{noun}", resource_id, read, read_by=f"get_{noun}"))
-            require_fields(f"change_{noun}", read, self.api.call("GET", path))
+            fetched = self.send(Call(f"get_{noun}", resource_id)) | change
+            self.send(Call(f"change_{noun}", resource_id, fetched, source_operation=f"get_{noun}"))
+            assert_fields_match(f"change_{noun}", fetched, self.api.call("GET", path))
 
         self.send(Call("remove_person", user_id))
         if self.api.accepts(f"/api/v1/people/{user_id}"):

@@ -18,7 +18,8 @@ def pascal_case(name: str) -> str:
 class TypeScriptClient:
     def __init__(self, driver: subprocess.Popen[str]) -> None:
         assert driver.stdin and driver.stdout
-        self.requests, self.responses = driver.stdin, driver.stdout
+        self.requests = driver.stdin
+        self.responses = driver.stdout
         self.type_checks = ['import type * as api from "./hyperverge";']
 
     def send(self, call: Call) -> tuple[int, Any]:
@@ -27,20 +28,22 @@ class TypeScriptClient:
         body = {} if call.body is None else {"body": call.body}
         request = {"operation": name[0].lower() + name[1:], "options": {**options, **body}}
         print(json.dumps(request), file=self.requests, flush=True)
+
         status, response = json.loads(self.responses.readline())
 
-        if call.read_by:
+        if call.source_operation:
             # The guide tells users to cast these two fields.
             cast = (
                 " & { kind: api.ChannelKind; config: api.ChannelConfig }"
-                if call.read_by == "get_channel"
+                if call.source_operation == "get_channel"
                 else ""
             )
             self.type_checks.append(
-                f'(read: api.{pascal_case(call.read_by)}Response{cast}): api.{name}Data["body"] => read;'
+                f'(read: api.{pascal_case(call.source_operation)}Response{cast}): api.{name}Data["body"] => read;'
             )
         elif call.body is not None:
             self.type_checks.append(f'({json.dumps(call.body)}) satisfies api.{name}Data["body"];')
+
         if status in (200, 201):
             self.type_checks.append(f"({json.dumps(response)}) satisfies api.{name}Response;")
         return status, response

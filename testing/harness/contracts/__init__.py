@@ -1,1 +1,1 @@
-"""Imports of real APIs and of Postman collections, checked against real servers and newman."""
+"""Tests OpenAPI and Postman imports against real servers and newman."""

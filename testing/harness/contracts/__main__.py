@@ -1,4 +1,4 @@
-"""Imports real APIs and Postman collections, and checks the monitors. The exit code is 1 if something is wrong."""
+"""Imports real APIs and Postman collections, and verifies the resulting monitors."""
 
 import argparse
 import sys
@@ -8,46 +8,48 @@ from pathlib import Path
 from harness.clock import Broken
 
 from . import graphql, newman, public
-from .command import Site, new_site
-from .frameworks import django, fastapi
-from .gitea import gitea
-from .openapi import Story
+from .environment import Environment, new_environment
+from .frameworks import start_django, start_fastapi
+from .gitea import start_gitea
+from .openapi import OpenApiScenario
 
-# Each part yields what is wrong.
-PARTS: dict[str, Callable[[Site], Iterator[str]]] = {
-    "fastapi": lambda site: Story(site, fastapi).play(),
-    "django": lambda site: Story(site, django).play(),
-    "gitea": lambda site: Story(site, gitea).play(),
-    "graphql": graphql.play,
-    "newman": newman.play,
+# Each part yields a message for every problem that it finds.
+PARTS: dict[str, Callable[[Environment], Iterator[str]]] = {
+    "fastapi": lambda env: OpenApiScenario(env, start_fastapi).find_problems(),
+    "django": lambda env: OpenApiScenario(env, start_django).find_problems(),
+    "gitea": lambda env: OpenApiScenario(env, start_gitea).find_problems(),
+    "graphql": graphql.find_problems,
+    "newman": newman.find_problems,
 }
 
 
-def play(part: str, programs: Path, tools: Path) -> Iterator[str]:
-    with new_site(programs, tools) as site:
-        yield from PARTS[part](site)
+def run_part(part: str, bin_dir: Path, tools: Path) -> Iterator[str]:
+    with new_environment(bin_dir, tools) as env:
+        yield from PARTS[part](env)
 
 
-def count(title: str, problems: Iterator[str]) -> int:
-    """Prints the problems as they come."""
+def report_problems(title: str, problems: Iterator[str]) -> int:
+    """Prints each problem as it is found, and returns the total."""
     print(title)
-    found = 0
+    problem_count = 0
     try:
         for problem in problems:
             print(f"  WRONG: {problem}")
-            found += 1
+            problem_count += 1
     except Broken as error:
         print(f"  BROKEN: {error}")
-        found += 1
-    return found
+        problem_count += 1
+    return problem_count
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m harness.contracts", description=__doc__)
-    parser.add_argument("programs", type=Path, help="the folder with the three programs")
-    parser.add_argument("tools", type=Path, help="the folder with venv, newman and gitea")
+    parser.add_argument("programs", type=Path, help="the directory that contains the binaries")
     parser.add_argument(
-        "--collections", type=Path, help="a folder of Postman collections to convert"
+        "tools", type=Path, help="the directory that contains venv, newman and gitea"
+    )
+    parser.add_argument(
+        "--collections", type=Path, help="a directory of Postman collections to convert"
     )
     parser.add_argument(
         "--only",
@@ -55,16 +57,25 @@ def main() -> int:
         choices=[*PARTS, "collections"],
         help="a part to run; can be repeated",
     )
+
     options = parser.parse_args()
-    programs, tools = options.programs.resolve(), options.tools.resolve()
+    bin_dir = options.programs.resolve()
+    tools = options.tools.resolve()
     if "collections" in (options.only or []) and not options.collections:
         parser.error("--only collections needs --collections")
-    chosen = options.only or [*PARTS, "collections"]
-    wrong = sum(count(part, play(part, programs, tools)) for part in PARTS if part in chosen)
-    if options.collections and "collections" in chosen:
-        wrong += count("collections", public.play(programs, options.collections.resolve()))
-    print(f"contracts: {wrong} problems")
-    return int(wrong > 0)
+
+    selected_parts = options.only or [*PARTS, "collections"]
+    problem_count = sum(
+        report_problems(part, run_part(part, bin_dir, tools))
+        for part in PARTS
+        if part in selected_parts
+    )
+    if options.collections and "collections" in selected_parts:
+        problem_count += report_problems(
+            "collections", public.find_problems(bin_dir, options.collections.resolve())
+        )
+    print(f"contracts: {problem_count} problems")
+    return int(problem_count > 0)
 
 
 sys.exit(main())

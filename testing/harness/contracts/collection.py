@@ -1,14 +1,14 @@
-"""A Postman collection with the usual tests. Each request has one, so that a disagreement names its cause."""
+"""A Postman collection with one common assertion per request, so that mismatches are easy to trace."""
 
 from typing import Any
 
-from .target import PASSWORD, TIME_LIMIT, TOKEN, USER
+from .target import PASSWORD, RESPONSE_LIMIT_SECONDS, TOKEN, USER
 
 Item = dict[str, Any]
-OK = "pm.response.to.have.status(200)"
-LIMIT = round(TIME_LIMIT * 1000)
-# Each follows `pm.expect(order`.
-EXPECTATIONS = """\
+ASSERT_STATUS_200 = "pm.response.to.have.status(200)"
+RESPONSE_LIMIT_MS = round(RESPONSE_LIMIT_SECONDS * 1000)
+# Each line is appended to `pm.expect(order`.
+BODY_ASSERTIONS = """\
 .id).to.eql(42)
 .id).to.be.a("number")
 .id).to.be.oneOf([41, 42])
@@ -40,7 +40,7 @@ EXPECTATIONS = """\
 .lines[0].count).to.be.at.least(1)
 ).to.have.property("note")
 ).to.not.have.property("error")"""
-STATEMENTS = """\
+RESPONSE_ASSERTIONS = """\
 pm.response.to.be.json
 pm.response.to.have.jsonBody("buyer.name")
 pm.response.to.have.jsonSchema({type: "object", required: ["id"], properties: {id: {type: "integer"}}})
@@ -50,13 +50,13 @@ pm.response.to.not.have.header("X-Debug")
 pm.expect(pm.response.headers.get("Content-Type")).to.include("application/json")
 pm.expect(pm.response.text()).to.include("Green")
 pm.expect(pm.response.text()).to.not.include("error")"""
-STATUSES = """\
+STATUS_ASSERTIONS = """\
 pm.response.to.be.ok
 pm.response.to.be.success
 pm.response.to.have.status("OK")
 pm.response.to.not.be.error
 pm.expect(pm.response.code).to.be.oneOf([200, 202])"""
-LEGACY = """\
+LEGACY_ASSERTIONS = """\
 responseBody.has("Green")
 JSON.parse(responseBody).id === 42
 JSON.parse(responseBody).id == 42
@@ -64,19 +64,19 @@ JSON.parse(responseBody).hasOwnProperty("name")
 postman.getResponseHeader("X-Version") === "2\""""
 
 
-def pairs(**values: str) -> list[dict[str, str]]:
+def key_value_list(**values: str) -> list[dict[str, str]]:
     return [{"key": key, "value": value} for key, value in values.items()]
 
 
 def auth(kind: str, **values: str) -> Item:
-    return {"type": kind, kind: pairs(**values)}
+    return {"type": kind, kind: key_value_list(**values)}
 
 
-def tests(*statements: str) -> list[str]:
+def test_script(*statements: str) -> list[str]:
     return [f'pm.test("test", function () {{ {statement}; }});' for statement in statements]
 
 
-def item(name: str, path: str, script: list[str], **request: object) -> Item:
+def request_item(name: str, path: str, script: list[str], **request: object) -> Item:
     event = {"listen": "test", "script": {"exec": script}}
     return {
         "name": name,
@@ -85,29 +85,49 @@ def item(name: str, path: str, script: list[str], **request: object) -> Item:
     }
 
 
-def answers() -> list[Item]:
-    read, status = (
-        "const order = pm.response.json()",
-        'tests["status"] = responseCode.code === 200;',
-    )
+def assertion_requests() -> list[Item]:
+    parse_order = "const order = pm.response.json()"
+    legacy_status_test = 'tests["status"] = responseCode.code === 200;'
     return [
         *(
-            item(f"order{it}", "/order", tests(OK, f"{read}; pm.expect(order{it}"))
-            for it in EXPECTATIONS.splitlines()
+            request_item(
+                f"order{assertion}",
+                "/order",
+                test_script(ASSERT_STATUS_200, f"{parse_order}; pm.expect(order{assertion}"),
+            )
+            for assertion in BODY_ASSERTIONS.splitlines()
         ),
-        *(item(it, "/order", tests(OK, it)) for it in STATEMENTS.splitlines()),
-        *(item(it, "/order", tests(it)) for it in STATUSES.splitlines()),
-        *(item(it, "/order", [status, f'tests["test"] = {it};']) for it in LEGACY.splitlines()),
-        item("not found", "/nothing", tests("pm.response.to.have.status(404)")),
-        item("redirect", "/moved", tests(OK)),
-        item(
-            "time", "/timed", tests(OK, f"pm.expect(pm.response.responseTime).to.be.below({LIMIT})")
+        *(
+            request_item(assertion, "/order", test_script(ASSERT_STATUS_200, assertion))
+            for assertion in RESPONSE_ASSERTIONS.splitlines()
         ),
-        item("legacy time", "/timed", [status, f'tests["time"] = responseTime < {LIMIT};']),
+        *(
+            request_item(assertion, "/order", test_script(assertion))
+            for assertion in STATUS_ASSERTIONS.splitlines()
+        ),
+        *(
+            request_item(assertion, "/order", [legacy_status_test, f'tests["test"] = {assertion};'])
+            for assertion in LEGACY_ASSERTIONS.splitlines()
+        ),
+        request_item("not found", "/nothing", test_script("pm.response.to.have.status(404)")),
+        request_item("redirect", "/moved", test_script(ASSERT_STATUS_200)),
+        request_item(
+            "time",
+            "/timed",
+            test_script(
+                ASSERT_STATUS_200,
+                f"pm.expect(pm.response.responseTime).to.be.below({RESPONSE_LIMIT_MS})",
+            ),
+        ),
+        request_item(
+            "legacy time",
+            "/timed",
+            [legacy_status_test, f'tests["time"] = responseTime < {RESPONSE_LIMIT_MS};'],
+        ),
     ]
 
 
-def credentials() -> list[Item]:
+def auth_requests() -> list[Item]:
     client = {"grant_type": "client_credentials", "clientId": USER, "clientSecret": PASSWORD}
     kinds = {
         "basic": ("basic", auth("basic", username=USER, password=PASSWORD)),
@@ -126,21 +146,24 @@ def credentials() -> list[Item]:
         "no credentials": ("none", {"type": "noauth"}),
     }
     return [
-        item(name, f"/private/{path}", tests(OK), auth=given)
-        for name, (path, given) in kinds.items()
+        request_item(name, f"/private/{path}", test_script(ASSERT_STATUS_200), auth=request_auth)
+        for name, (path, request_auth) in kinds.items()
     ]
 
 
-def raw(text: str, language: str) -> Item:
+def raw_body(text: str, language: str) -> Item:
     return {"mode": "raw", "raw": text, "options": {"raw": {"language": language}}}
 
 
-def requests() -> list[Item]:
-    def echo(name: str, method: str, part: str, expected: str, **request: object) -> Item:
-        script = tests(OK, f"pm.expect(pm.response.json().{part}).to.eql({expected})")
-        return item(name, "/echo", script, method=method, **request)
+def echo_requests() -> list[Item]:
+    def echo(name: str, method: str, field: str, expected: str, **request: object) -> Item:
+        script = test_script(
+            ASSERT_STATUS_200, f"pm.expect(pm.response.json().{field}).to.eql({expected})"
+        )
+        return request_item(name, "/echo", script, method=method, **request)
 
-    form, sent = pairs(a="{{product}}", b="1&2=3+4"), '{a: "Green tea", b: "1&2=3+4"}'
+    form = key_value_list(a="{{product}}", b="1&2=3+4")
+    expected_form = '{a: "Green tea", b: "1&2=3+4"}'
     graphql = {
         "query": "query ($a: ID) { order(id: $a) { id } }",
         "variables": '{"a": "{{product}}"}',
@@ -148,8 +171,8 @@ def requests() -> list[Item]:
     url = {
         "host": ["{{baseUrl}}"],
         "path": ["echo", ":id"],
-        "variable": pairs(id="42"),
-        "query": pairs(q="{{product}}"),
+        "variable": key_value_list(id="42"),
+        "query": key_value_list(q="{{product}}"),
     }
     return [
         echo(
@@ -157,11 +180,25 @@ def requests() -> list[Item]:
             "POST",
             "data.body",
             '{a: "Green tea", b: [1]}',
-            body=raw('{"a": "{{product}}", "b": [1]}', "json"),
+            body=raw_body('{"a": "{{product}}", "b": [1]}', "json"),
         ),
-        echo("text", "PUT", "data.body", '"Zoë costs ${5}"', body=raw("Zoë costs ${5}", "text")),
-        echo("form", "PATCH", "data.body", sent, body={"mode": "urlencoded", "urlencoded": form}),
-        echo("multipart", "POST", "data.body", sent, body={"mode": "formdata", "formdata": form}),
+        echo(
+            "text", "PUT", "data.body", '"Zoë costs ${5}"', body=raw_body("Zoë costs ${5}", "text")
+        ),
+        echo(
+            "form",
+            "PATCH",
+            "data.body",
+            expected_form,
+            body={"mode": "urlencoded", "urlencoded": form},
+        ),
+        echo(
+            "multipart",
+            "POST",
+            "data.body",
+            expected_form,
+            body={"mode": "formdata", "formdata": form},
+        ),
         echo(
             "GraphQL",
             "POST",
@@ -174,51 +211,77 @@ def requests() -> list[Item]:
     ]
 
 
-def chain() -> list[Item]:
-    own, notes = auth("bearer", token="{{session}}"), "/private/bearer/notes"
-    keep_id = [
+def chained_requests() -> list[Item]:
+    session_auth = auth("bearer", token="{{session}}")
+    notes_path = "/private/bearer/notes"
+    save_note_id = [
         'pm.collectionVariables.set("noteId", pm.response.json().id);',
-        *tests("pm.response.to.have.status(201)"),
+        *test_script("pm.response.to.have.status(201)"),
     ]
-    same_id = 'pm.expect(pm.response.json().id).to.eql(pm.collectionVariables.get("noteId"))'
-    same_text = 'pm.expect(pm.response.json().note.text).to.eql("hello")'
+    assert_same_id = 'pm.expect(pm.response.json().id).to.eql(pm.collectionVariables.get("noteId"))'
+    assert_same_text = 'pm.expect(pm.response.json().note.text).to.eql("hello")'
     return [
-        item(
+        request_item(
             "sign in",
             "/token",
-            [*tests(OK), 'pm.environment.set("session", pm.response.json().access_token);'],
+            [
+                *test_script(ASSERT_STATUS_200),
+                'pm.environment.set("session", pm.response.json().access_token);',
+            ],
             method="POST",
         ),
-        item(
-            "create", notes, keep_id, method="POST", auth=own, body=raw('{"text": "hello"}', "json")
+        request_item(
+            "create",
+            notes_path,
+            save_note_id,
+            method="POST",
+            auth=session_auth,
+            body=raw_body('{"text": "hello"}', "json"),
         ),
-        item("read", notes + "/{{noteId}}", tests(OK, same_id, same_text), auth=own),
-        item("delete", notes + "/{{noteId}}", tests(OK), method="DELETE", auth=own),
+        request_item(
+            "read",
+            notes_path + "/{{noteId}}",
+            test_script(ASSERT_STATUS_200, assert_same_id, assert_same_text),
+            auth=session_auth,
+        ),
+        request_item(
+            "delete",
+            notes_path + "/{{noteId}}",
+            test_script(ASSERT_STATUS_200),
+            method="DELETE",
+            auth=session_auth,
+        ),
     ]
 
 
-def monitors() -> dict[str, list[Item]]:
-    """The requests that each monitor must stand for, by a key that begins their names."""
-    groups = [*([one] for one in answers() + credentials() + requests()), chain()]
+def requests_by_monitor() -> dict[str, list[Item]]:
+    """Groups the requests by expected monitor. Each request's name starts with its group's key."""
+    groups = [
+        *([request] for request in assertion_requests() + auth_requests() + echo_requests()),
+        chained_requests(),
+    ]
     return {
-        f"r{at:03}": [{**one, "name": f"r{at:03} {one['name']}"} for one in group]
-        for at, group in enumerate(groups)
+        f"r{index:03}": [{**request, "name": f"r{index:03} {request['name']}"} for request in group]
+        for index, group in enumerate(groups)
     }
 
 
-def collection() -> Item:
+def build_collection() -> Item:
     info = {
         "name": "tea",
         "schema": "https://schema.getpostman.com/json/collection/v2.1.0/collection.json",
     }
-    items = [one for group in monitors().values() for one in group]
+    items = [request for group in requests_by_monitor().values() for request in group]
     return {
         "info": info,
         "item": items,
         "auth": auth("bearer", token="{{key}}"),
-        "variable": pairs(product="Rum", key=TOKEN),
+        "variable": key_value_list(product="Rum", key=TOKEN),
     }
 
 
-def environment(address: str) -> Item:
-    return {"name": "local", "values": pairs(baseUrl=f"http://{address}", product="Green tea")}
+def build_postman_environment(address: str) -> Item:
+    return {
+        "name": "local",
+        "values": key_value_list(baseUrl=f"http://{address}", product="Green tea"),
+    }

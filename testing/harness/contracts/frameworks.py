@@ -1,16 +1,16 @@
-"""What the campaign expects of each API, and the two that Python frameworks serve."""
+"""Describes an API under test, and starts the FastAPI and Django applications."""
 
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from .command import Site
+from .environment import Environment
 from .proxy import Proxy
 
 
 @dataclass(frozen=True)
-class Sample:
-    """The operation whose answer the campaign breaks."""
+class SampleOperation:
+    """The operation whose response the proxy corrupts."""
 
     monitor: str
     path: str
@@ -19,7 +19,7 @@ class Sample:
 
 
 @dataclass(frozen=True)
-class Release:
+class SecondRelease:
     """The monitors that the second release changes."""
 
     deploy: Callable[[], None]
@@ -30,64 +30,64 @@ class Release:
 
 
 @dataclass(frozen=True)
-class Subject:
-    document: str
-    options: Sequence[str]
+class ApiUnderTest:
+    document_path: str
+    import_options: Sequence[str]
     credentials: Mapping[str, str]
-    sample: Sample
-    release: Release
+    sample: SampleOperation
+    release: SecondRelease
     # The monitors that `--try` must pause. Any other pause is a false alarm.
-    paused: Sequence[str] = ()
-    # The paths that the report must name, and that no check may ask.
-    left_out: Sequence[str] = ()
+    expected_paused: Sequence[str] = ()
+    # Paths that the import report must list as skipped, and that no check may request.
+    skipped_paths: Sequence[str] = ()
     interval: str = "5s"
 
 
-def fastapi(site: Site, proxy: Proxy) -> Subject:
+def start_fastapi(env: Environment, proxy: Proxy) -> ApiUnderTest:
     token = secrets.token_hex(20)
 
     def deploy(release: str = "2") -> None:
-        proxy.upstream = site.uvicorn("shop", {"RELEASE": release, "TOKEN": token})
+        proxy.upstream = env.start_uvicorn("shop", {"RELEASE": release, "TOKEN": token})
 
     deploy("1")
-    return Subject(
-        document="/openapi.json",
-        options=[],
+    return ApiUnderTest(
+        document_path="/openapi.json",
+        import_options=[],
         credentials={"API_SHOP_HTTPBEARER_TOKEN": token},
-        sample=Sample("shop-get-order", "/orders/7", "id", "created"),
-        release=Release(
+        sample=SampleOperation("shop-get-order", "/orders/7", "id", "created"),
+        release=SecondRelease(
             deploy,
             added=["shop-list-coupons"],
             removed=["shop-list-offers"],
             renamed=("shop-list-products", "shop-browse-products"),
             changed="shop-get-stock",
         ),
-        paused=["shop-get-invoice"],
-        left_out=["/catalog", "/logout"],
+        expected_paused=["shop-get-invoice"],
+        skipped_paths=["/catalog", "/logout"],
     )
 
 
-def django(site: Site, proxy: Proxy) -> Subject:
+def start_django(env: Environment, proxy: Proxy) -> ApiUnderTest:
     token = secrets.token_hex(20)
 
     def deploy(release: str = "2") -> None:
         variables = {
             "RELEASE": release,
             "TOKEN": token,
-            "DATABASE": str(site.installation.folder / "library.db"),
+            "DATABASE": str(env.installation.folder / "library.db"),
         }
-        address = site.free_address()
-        proxy.upstream = site.start(
+        address = env.free_address()
+        proxy.upstream = env.start_python_server(
             ["-m", "harness.contracts.apps.library", address], address, variables
         )
 
     deploy("1")
-    return Subject(
-        document="/api/schema/",
-        options=["--value", "id=1"],
+    return ApiUnderTest(
+        document_path="/api/schema/",
+        import_options=["--value", "id=1"],
         credentials={"API_LIBRARY_TOKEN_AUTH_KEY": f"Token {token}"},
-        sample=Sample("library-users-retrieve", "/api/users/1/", "id", "date_joined"),
-        release=Release(
+        sample=SampleOperation("library-users-retrieve", "/api/users/1/", "id", "date_joined"),
+        release=SecondRelease(
             deploy,
             added=["library-types-list", "library-types-retrieve"],
             removed=["library-permissions-list", "library-permissions-retrieve"],

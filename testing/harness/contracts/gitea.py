@@ -1,4 +1,4 @@
-"""A real Gitea with a little content. The proxy plays its second release."""
+"""Starts Gitea with sample content. The proxy simulates a second release."""
 
 import os
 import secrets
@@ -13,22 +13,22 @@ from harness.api import Api
 from harness.clock import wait_for
 from harness.limits import START_DEADLINE
 
-from .command import COMMAND_DEADLINE, Site
-from .frameworks import Release, Sample, Subject
-from .proxy import Answer, Proxy, in_json, with_fields
+from .environment import COMMAND_TIMEOUT_SECONDS, Environment
+from .frameworks import ApiUnderTest, SampleOperation, SecondRelease
+from .proxy import Proxy, Response, edit_json, with_fields
 
-DOCUMENT = "/swagger.v1.json"
+DOCUMENT_PATH = "/swagger.v1.json"
 TAGS = ("miscellaneous", "settings", "user", "issue")
-VALUES = ("username=ada", "owner=ada", "repo=notes", "index=1", "id=1")
-# This Gitea has nothing to give for these, or wants a password.
-REFUSED = """get-node-info get-signing-key get-signing-key-ssh user-get-oauth2-application-581559 user-check-user-block
+PARAMETER_VALUES = ("username=ada", "owner=ada", "repo=notes", "index=1", "id=1")
+# Operations that fail because they need data that doesn't exist here, or password authentication.
+FAILING_OPERATIONS = """get-node-info get-signing-key get-signing-key-ssh user-get-oauth2-application-581559 user-check-user-block
     user-current-check-following user-current-get-gpgkey user-get-hook user-current-get-key user-current-check-starring
     user-get-tokens"""
-# These answers break Gitea's own document, most of them with a null.
-UNLIKE_DOCUMENT = """issue-search-issues issue-list-issues issue-get-comment-reactions issue-get-issue issue-get-issue-reactions
+# Operations whose responses violate Gitea's own schema, mostly with an unexpected null.
+NONCONFORMING_OPERATIONS = """issue-search-issues issue-list-issues issue-get-comment-reactions issue-get-issue issue-get-issue-reactions
     issue-get-comments-and-timeline issue-get-milestones-list issue-get-milestone get-user-settings user-list-activity-feeds"""
-# Gitea asks no other host with these settings.
-SETTINGS = """\
+# These settings keep Gitea from contacting other hosts.
+CONFIG_TEMPLATE = """\
 [server]
 HTTP_ADDR = {host}
 HTTP_PORT = {port}
@@ -45,7 +45,7 @@ ENABLED = false
 [log]
 LEVEL = Warn
 """
-CONTENT: dict[str, dict[str, object]] = {
+SAMPLE_CONTENT: dict[str, dict[str, object]] = {
     "user/repos": {"name": "notes", "auto_init": True},
     "repos/ada/notes/labels": {"name": "bug", "color": "#ee0701"},
     "repos/ada/notes/milestones": {"title": "first"},
@@ -54,18 +54,22 @@ CONTENT: dict[str, dict[str, object]] = {
 }
 
 
-def start(site: Site, proxy: Proxy) -> str:
-    """Returns a token of the administrator."""
-    cleanup, programs = site.installation.cleanup, site.tools / "gitea/bin"
-    folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="gitea-")))
-    proxy.upstream = site.free_address()
+def start_server(env: Environment, proxy: Proxy) -> str:
+    """Starts and populates Gitea, and returns an admin API token."""
+    cleanup = env.installation.cleanup
+    bin_dir = env.tools / "gitea/bin"
+    directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="gitea-")))
+    proxy.upstream = env.free_address()
     host, port = split(proxy.upstream)
-    (folder / "app.ini").write_text(SETTINGS.format(host=host, port=port, public=proxy.address))
-    command = ["env", f"HOME={folder}", f"PATH={programs}:{os.environ['PATH']}"]
-    # Gitea does not run as root.
+    (directory / "app.ini").write_text(
+        CONFIG_TEMPLATE.format(host=host, port=port, public=proxy.address)
+    )
+
+    command = ["env", f"HOME={directory}", f"PATH={bin_dir}:{os.environ['PATH']}"]
+    # Gitea refuses to run as root.
     if os.getuid() == 0:
-        for owned in (folder, folder / "app.ini"):
-            shutil.chown(owned, "nobody")
+        for file in (directory, directory / "app.ini"):
+            shutil.chown(file, "nobody")
         command = [
             "setpriv",
             "--reuid=nobody",
@@ -74,11 +78,12 @@ def start(site: Site, proxy: Proxy) -> str:
             *command,
             "USER=nobody",
         ]
-    command += ["gitea", "--work-path", str(folder), "--config", str(folder / "app.ini")]
+
+    command += ["gitea", "--work-path", str(directory), "--config", str(directory / "app.ini")]
 
     def run(*arguments: str) -> str:
         return subprocess.check_output(
-            [*command, *arguments], cwd=folder, text=True, timeout=COMMAND_DEADLINE
+            [*command, *arguments], cwd=directory, text=True, timeout=COMMAND_TIMEOUT_SECONDS
         )
 
     run("migrate")
@@ -88,14 +93,15 @@ def start(site: Site, proxy: Proxy) -> str:
     api.token = run(
         "admin", "user", "generate-access-token", "--username", "ada", "--scopes", "all", "--raw"
     ).split()[-1]
-    site.installation.spawn([*command, "web"], "gitea.log")
+    env.installation.spawn([*command, "web"], "gitea.log")
     wait_for("Gitea", lambda: api.accepts("/api/v1/version"), START_DEADLINE)
-    for path, body in CONTENT.items():
+
+    for path, body in SAMPLE_CONTENT.items():
         api.call("POST", path, body)
     return api.token
 
 
-def change_document(document: Any) -> None:
+def apply_second_release(document: Any) -> None:
     paths = document["paths"]
     paths["/settings/theme"] = paths.pop("/settings/ui")
     paths["/settings/theme"]["get"]["operationId"] = "getTheme"
@@ -106,44 +112,44 @@ def change_document(document: Any) -> None:
     }
 
 
-def gitea(site: Site, proxy: Proxy) -> Subject:
-    token = start(site, proxy)
+def start_gitea(env: Environment, proxy: Proxy) -> ApiUnderTest:
+    token = start_server(env, proxy)
 
-    def removed(answer: Answer) -> None:
-        answer.status = 404
+    def simulate_removed_operation(response: Response) -> None:
+        response.status = 404
 
-    def added(answer: Answer) -> None:
-        answer.status, answer.headers, answer.body = (
-            200,
-            {"content-type": "application/json"},
-            b'{"default_theme":"dark"}',
-        )
+    def simulate_added_operation(response: Response) -> None:
+        response.status = 200
+        response.headers = {"content-type": "application/json"}
+        response.body = b'{"default_theme":"dark"}'
 
     def deploy() -> None:
         proxy.rewrites |= {
-            DOCUMENT: in_json(change_document),
-            "/api/v1/settings/ui": removed,
-            "/api/v1/settings/theme": added,
+            DOCUMENT_PATH: edit_json(apply_second_release),
+            "/api/v1/settings/ui": simulate_removed_operation,
+            "/api/v1/settings/theme": simulate_added_operation,
             "/api/v1/version": with_fields(version=[2, 0]),
         }
 
-    return Subject(
-        document=DOCUMENT,
-        options=[
+    return ApiUnderTest(
+        document_path=DOCUMENT_PATH,
+        import_options=[
             "--prefix=gitea",
             *(f"--tag={tag}" for tag in TAGS),
-            *(f"--value={value}" for value in VALUES),
+            *(f"--value={value}" for value in PARAMETER_VALUES),
         ],
         credentials={"API_GITEA_AUTHORIZATION_HEADER_TOKEN_KEY": f"token {token}"},
-        sample=Sample("gitea-user-get-current", "/api/v1/user", "id", "created"),
-        release=Release(
+        sample=SampleOperation("gitea-user-get-current", "/api/v1/user", "id", "created"),
+        release=SecondRelease(
             deploy,
             added=["gitea-get-theme"],
             removed=["gitea-get-general-uisettings"],
             renamed=("gitea-list-license-templates", "gitea-list-licenses"),
             changed="gitea-get-version",
         ),
-        paused=[f"gitea-{name}" for name in f"{REFUSED} {UNLIKE_DOCUMENT}".split()],
-        # Gitea hashes the token of each request, which takes much CPU time.
+        expected_paused=[
+            f"gitea-{name}" for name in f"{FAILING_OPERATIONS} {NONCONFORMING_OPERATIONS}".split()
+        ],
+        # Check less often, because Gitea runs an expensive token hash for each request.
         interval="10s",
     )

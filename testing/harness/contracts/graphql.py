@@ -5,21 +5,22 @@ from collections.abc import Iterator
 
 from harness.api import Api
 
-from .command import Site
+from .environment import Environment
 
-BY_KEY = "query ($key: String!) { book(key: $key) { title } }"
-# Each request, with the error that its check must show.
+BOOK_BY_KEY_QUERY = "query ($key: String!) { book(key: $key) { title } }"
+# Maps a monitor name to its GraphQL request and the expected error, if any.
 CASES: dict[str, tuple[dict[str, object], str | None]] = {
     "good": ({"query": '{ book(key: "1") { title } }'}, None),
-    "variables": ({"query": BY_KEY, "variables": {"key": "1"}}, None),
-    "no-data": ({"query": BY_KEY, "variables": {"key": "2"}}, "there is no such book"),
+    "variables": ({"query": BOOK_BY_KEY_QUERY, "variables": {"key": "1"}}, None),
+    "no-data": ({"query": BOOK_BY_KEY_QUERY, "variables": {"key": "2"}}, "there is no such book"),
     "partial-data": ({"query": '{ book(key: "1") { title price } }'}, "the price service is down"),
     "unknown-field": ({"query": "{ author }"}, "Cannot query field"),
 }
 
 
-def play(site: Site) -> Iterator[str]:
-    address, file = site.uvicorn("books", {}), site.installation.folder / "graphql.json"
+def find_problems(env: Environment) -> Iterator[str]:
+    address = env.start_uvicorn("books", {})
+    file = env.installation.folder / "graphql.json"
     for name, (request, error) in CASES.items():
         status, _ = Api(address).exchange("POST", "/", request)
         monitor = {
@@ -29,7 +30,8 @@ def play(site: Site) -> Iterator[str]:
             "http": {"graphql": request},
         }
         file.write_text(json.dumps(monitor))
-        result = site.command.test("--file", file)[name]
+
+        result = env.cli.test("--file", file)[name]
         print(f"  {name}: status {status}, {result.verdict} {result.message}".rstrip())
         if status != 200:
             yield f"{name}: the server answers {status}, so the case shows nothing"

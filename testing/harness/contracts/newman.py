@@ -4,16 +4,16 @@ import json
 import subprocess
 from collections.abc import Iterator
 
-from .collection import collection, environment, monitors
-from .command import COMMAND_DEADLINE, Site
+from .collection import build_collection, build_postman_environment, requests_by_monitor
+from .environment import COMMAND_TIMEOUT_SECONDS, Environment
 from .target import FAULTS, Target
 
 
-def failures_of_newman(site: Site) -> dict[str, str]:
-    """The first error of each request that fails, by its key."""
-    report = site.installation.folder / "newman.json"
+def run_newman(env: Environment) -> dict[str, str]:
+    """Runs newman, and returns the first error of each failing request, by monitor key."""
+    report = env.installation.folder / "newman.json"
     command = [
-        f"{site.tools}/newman/node_modules/.bin/newman",
+        f"{env.tools}/newman/node_modules/.bin/newman",
         "run",
         "collection.json",
         "--environment",
@@ -26,22 +26,26 @@ def failures_of_newman(site: Site) -> dict[str, str]:
         "--reporter-json-export",
         str(report),
     ]
-    subprocess.run(command, cwd=report.parent, check=True, timeout=COMMAND_DEADLINE)
+    subprocess.run(command, cwd=report.parent, check=True, timeout=COMMAND_TIMEOUT_SECONDS)
+
     run = json.loads(report.read_text())["run"]
-    assert run["stats"]["items"]["total"] == len(collection()["item"]), (
+    assert run["stats"]["items"]["total"] == len(build_collection()["item"]), (
         "newman has skipped requests"
     )
     return {
-        one["source"]["name"].split()[0]: one["error"]["message"]
-        for one in reversed(run["failures"])
+        failure["source"]["name"].split()[0]: failure["error"]["message"]
+        for failure in reversed(run["failures"])
     }
 
 
-def play(site: Site) -> Iterator[str]:
-    address, folder, groups = site.free_address(), site.installation.folder, monitors()
-    target = Target(address, site.installation.cleanup)
-    (folder / "collection.json").write_text(json.dumps(collection()))
-    (folder / "environment.json").write_text(json.dumps(environment(address)))
+def find_problems(env: Environment) -> Iterator[str]:
+    address = env.free_address()
+    directory = env.installation.folder
+    groups = requests_by_monitor()
+    target = Target(address, env.installation.cleanup)
+    (directory / "collection.json").write_text(json.dumps(build_collection()))
+    (directory / "environment.json").write_text(json.dumps(build_postman_environment(address)))
+
     options = [
         "--environment",
         "environment.json",
@@ -50,36 +54,41 @@ def play(site: Site) -> Iterator[str]:
         "--into",
         "monitors",
     ]
-    report = site.command.run("import", "postman", "collection.json", *options).stderr
+    report = env.cli.run("import", "postman", "collection.json", *options).stderr
     yield from (
         line
         for line in report.splitlines()
         if line.startswith("not imported") and " script uses " in line
     )
-    alike, have_failed = 0, set[str]()
+
+    matching_verdicts = 0
+    ever_failed = set[str]()
     for target.fault in ("", *FAULTS):
-        state, theirs = target.fault or "healthy", failures_of_newman(site)
-        # Each request of a chain has its own monitor, so a failure takes precedence.
+        state = target.fault or "healthy"
+        newman_failures = run_newman(env)
+        # Chained requests share a key, so sort failures last to make them overwrite successes.
         results = sorted(
-            site.command.test("--file", "monitors").items(),
+            env.cli.test("--file", "monitors").items(),
             key=lambda item: item[1].verdict != "up",
         )
-        ours = {name.split("-")[1]: result for name, result in results}
-        assert set(ours) == set(groups), (
-            f"the monitors differ from the requests in {set(ours) ^ set(groups)}:\n{report}"
+        monitor_results = {name.split("-")[1]: result for name, result in results}
+        assert set(monitor_results) == set(groups), (
+            f"the monitors differ from the requests in {set(monitor_results) ^ set(groups)}:\n{report}"
         )
         print(
-            f"  {state}: {len(theirs)} fail in newman, {sum(it.verdict != 'up' for it in ours.values())} as monitors"
+            f"  {state}: {len(newman_failures)} fail in newman, {sum(result.verdict != 'up' for result in monitor_results.values())} as monitors"
         )
-        if bool(theirs) != bool(target.fault):
-            yield f"{state}: newman gives {theirs}"
-        have_failed |= set(theirs)
-        for key, result in ours.items():
-            if result.verdict in (("down", "degraded") if key in theirs else ("up",)):
-                alike += 1
+
+        if bool(newman_failures) != bool(target.fault):
+            yield f"{state}: newman gives {newman_failures}"
+        ever_failed |= set(newman_failures)
+        for key, result in monitor_results.items():
+            if result.verdict in (("down", "degraded") if key in newman_failures else ("up",)):
+                matching_verdicts += 1
             else:
-                yield f"{state}: {groups[key][0]['name']}: newman: {theirs.get(key, 'passes')}; ours: {result}"
+                yield f"{state}: {groups[key][0]['name']}: newman: {newman_failures.get(key, 'passes')}; ours: {result}"
+
     yield from (
-        f"no fault breaks {groups[key][0]['name']}" for key in sorted(set(groups) - have_failed)
+        f"no fault breaks {groups[key][0]['name']}" for key in sorted(set(groups) - ever_failed)
     )
-    print(f"  {alike} of {len(groups) * (len(FAULTS) + 1)} verdicts are alike")
+    print(f"  {matching_verdicts} of {len(groups) * (len(FAULTS) + 1)} verdicts are alike")

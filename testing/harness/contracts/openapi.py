@@ -1,4 +1,4 @@
-"""Follows one API from its first import, through faults, to its second release."""
+"""Imports an OpenAPI document, injects faults, and then imports the API's second release."""
 
 import re
 from collections.abc import Callable, Iterator
@@ -8,50 +8,55 @@ from harness.api import STORED
 from harness.clock import wait_for
 from harness.limits import SETTLE_DEADLINE
 
-from .command import Site
-from .frameworks import Subject
+from .environment import Environment
+from .frameworks import ApiUnderTest
 from .proxy import Proxy, as_html, with_fields
 
-DEFAULTS = "kind: Defaults\nmonitor:\n  interval: {}\n"
-# The checks of each monitor during which no incident may open.
-ROUNDS = 5
-EDIT = "# The team needs this.\nnotify: [hook]\n"
+DEFAULTS_TEMPLATE = "kind: Defaults\nmonitor:\n  interval: {}\n"
+# The number of checks per monitor that must run without opening an incident.
+CHECKS_PER_MONITOR = 5
+MANUAL_EDIT = "# The team needs this.\nnotify: [hook]\n"
 
 
-class Story:
-    """Each step yields what is wrong."""
+class OpenApiScenario:
+    """The test steps for one API. Each step yields a message for every problem that it finds."""
 
-    def __init__(self, site: Site, start: Callable[[Site, Proxy], Subject]) -> None:
-        self.api, self.command = site.installation.api, site.command
-        self.proxy = Proxy(site.free_address(), site.installation.cleanup)
-        self.subject = start(site, self.proxy)
-        self.command.variables |= self.subject.credentials
-        self.folder = site.installation.folder / "monitors"
-        self.folder.mkdir()
-        (self.folder / "_defaults.yaml").write_text(DEFAULTS.format(self.subject.interval))
+    def __init__(
+        self, env: Environment, start: Callable[[Environment, Proxy], ApiUnderTest]
+    ) -> None:
+        self.api = env.installation.api
+        self.cli = env.cli
+        self.proxy = Proxy(env.free_address(), env.installation.cleanup)
+        self.api_under_test = start(env, self.proxy)
+        self.cli.variables |= self.api_under_test.credentials
+        self.directory = env.installation.folder / "monitors"
+        self.directory.mkdir()
+        (self.directory / "_defaults.yaml").write_text(
+            DEFAULTS_TEMPLATE.format(self.api_under_test.interval)
+        )
 
-    def play(self) -> Iterator[str]:
-        yield from self.first_import()
-        yield from self.faults()
-        yield from self.second_import()
+    def find_problems(self) -> Iterator[str]:
+        yield from self.check_first_import()
+        yield from self.check_faults_detected()
+        yield from self.check_second_import()
         yield from (
             f"a check has asked {path}"
-            for path in self.subject.left_out
-            if path in self.proxy.asked
+            for path in self.api_under_test.skipped_paths
+            if path in self.proxy.requested_paths
         )
 
     def monitors(self) -> dict[str, Any]:
-        return {one["name"]: one for one in self.api.items("monitors")}
+        return {monitor["name"]: monitor for monitor in self.api.items("monitors")}
 
     def verdicts(self) -> dict[str, str]:
-        """Those of the active monitors."""
+        """Returns the verdict of each enabled monitor, by name."""
         return {
-            name: one["state"]["verdict"]
-            for name, one in self.monitors().items()
-            if one.get("enabled", True)
+            name: monitor["state"]["verdict"]
+            for name, monitor in self.monitors().items()
+            if monitor.get("enabled", True)
         }
 
-    def wait_until(self, monitor: str, *verdicts: str) -> None:
+    def wait_for_verdict(self, monitor: str, *verdicts: str) -> None:
         wait_for(
             f"{monitor} to be {' or '.join(verdicts)}",
             lambda: self.verdicts()[monitor] in verdicts,
@@ -59,65 +64,67 @@ class Story:
         )
 
     def import_and_apply(self, *options: str) -> str:
-        """Returns the report."""
-        url = f"http://{self.proxy.address}{self.subject.document}"
-        report = self.command.run(
-            "import", "openapi", url, "--into", self.folder, "--try", *options
+        """Imports the document, applies the monitors, and returns the import report."""
+        url = f"http://{self.proxy.address}{self.api_under_test.document_path}"
+        report = self.cli.run(
+            "import", "openapi", url, "--into", self.directory, "--try", *options
         ).stderr
-        self.command.run("apply", "--file", self.folder, "--source", "contracts", "--yes")
+        self.cli.run("apply", "--file", self.directory, "--source", "contracts", "--yes")
         return report
 
-    def watch(self) -> Iterator[str]:
-        """Lets every active monitor run, and yields those that are not up."""
-        enough = self.api.metric(STORED) + ROUNDS * len(self.verdicts())
-        wait_for("the checks", lambda: self.api.metric(STORED) >= enough, SETTLE_DEADLINE)
+    def check_all_up(self) -> Iterator[str]:
+        """Waits for several checks of each enabled monitor, and reports those that aren't up."""
+        target_count = self.api.metric(STORED) + CHECKS_PER_MONITOR * len(self.verdicts())
+        wait_for("the checks", lambda: self.api.metric(STORED) >= target_count, SETTLE_DEADLINE)
         yield from (
             f"{name} is {verdict}" for name, verdict in self.verdicts().items() if verdict != "up"
         )
 
-    def first_import(self) -> Iterator[str]:
-        report = self.import_and_apply("--full-report", *self.subject.options)
+    def check_first_import(self) -> Iterator[str]:
+        report = self.import_and_apply("--full-report", *self.api_under_test.import_options)
         paused = dict(re.findall(r"^paused: (\S+): (.*)$", report, re.MULTILINE))
-        yield from self.watch()
+        yield from self.check_all_up()
         incidents = self.api.items("incidents")
         print(
-            f"  {len(self.verdicts())} active, {len(paused)} paused, {len(incidents)} incidents in {ROUNDS} rounds"
+            f"  {len(self.verdicts())} active, {len(paused)} paused, {len(incidents)} incidents in {CHECKS_PER_MONITOR} rounds"
         )
-        print(*(f"    {name}: {why}\n" for name, why in paused.items()), sep="", end="")
-        yield from (f"an incident has opened: {one['summary']}" for one in incidents)
+        print(*(f"    {name}: {reason}\n" for name, reason in paused.items()), sep="", end="")
+        yield from (f"an incident has opened: {incident['summary']}" for incident in incidents)
         yield from (
             f"the report does not name {path}"
-            for path in self.subject.left_out
+            for path in self.api_under_test.skipped_paths
             if f"GET {path}:" not in report
         )
-        if surprises := set(paused) ^ set(self.subject.paused):
-            yield f"--try is wrong about {sorted(surprises)}"
+        if mismatches := set(paused) ^ set(self.api_under_test.expected_paused):
+            yield f"--try is wrong about {sorted(mismatches)}"
 
-    def faults(self) -> Iterator[str]:
-        sample = self.subject.sample
-        for what, rewrite, word in (
+    def check_faults_detected(self) -> Iterator[str]:
+        sample = self.api_under_test.sample
+        for fault, rewrite, expected_text in (
             ("field", with_fields(**{sample.number_field: "seven"}), sample.number_field),
             ("format", with_fields(**{sample.time_field: "last Tuesday"}), sample.time_field),
             ("content type", as_html, "content-type"),
         ):
             self.proxy.rewrites[sample.path] = rewrite
-            self.wait_until(sample.monitor, "degraded", "down")
-            result = self.command.test(sample.monitor)[sample.monitor]
-            print(f"  a broken {what} is {result.verdict}: {result.message}")
-            if word not in result.message.lower():
-                yield f"the message about a broken {what} does not name `{word}`"
+            self.wait_for_verdict(sample.monitor, "degraded", "down")
+            result = self.cli.test(sample.monitor)[sample.monitor]
+            print(f"  a broken {fault} is {result.verdict}: {result.message}")
+            if expected_text not in result.message.lower():
+                yield f"the message about a broken {fault} does not name `{expected_text}`"
             del self.proxy.rewrites[sample.path]
-            self.wait_until(sample.monitor, "up")
+            self.wait_for_verdict(sample.monitor, "up")
 
-    def second_import(self) -> Iterator[str]:
-        release, before = self.subject.release, self.monitors()
-        old, new = release.renamed
-        for name in (old, release.changed):
-            with (self.folder / f"{name}.yaml").open("a") as file:
-                file.write(EDIT)
+    def check_second_import(self) -> Iterator[str]:
+        release = self.api_under_test.release
+        before = self.monitors()
+        old_name, new_name = release.renamed
+        for name in (old_name, release.changed):
+            with (self.directory / f"{name}.yaml").open("a") as file:
+                file.write(MANUAL_EDIT)
+
         release.deploy()
-        self.wait_until(release.changed, "degraded", "down")
-        # It gets no options, because the folder keeps them.
+        self.wait_for_verdict(release.changed, "degraded", "down")
+        # No options are needed, because the first import saved them in the directory.
         report = self.import_and_apply()
         print(
             *(
@@ -127,28 +134,39 @@ class Story:
             ),
             sep="\n",
         )
-        lines = [f"renamed: {old} to {new}", f"changed: {release.changed}:"]
-        lines += [f"added: {name}:" for name in release.added] + [
+
+        expected_lines = [f"renamed: {old_name} to {new_name}", f"changed: {release.changed}:"]
+        expected_lines += [f"added: {name}:" for name in release.added] + [
             f"removed: {name}:" for name in release.removed
         ]
-        yield from (f"the second report lacks `{line}`" for line in lines if line not in report)
-        yield from self.watch()
-        after, active = self.monitors(), set(self.verdicts())
-        expected = {*before, new, *release.added} - {old, *release.removed, *self.subject.paused}
+        yield from (
+            f"the second report lacks `{line}`" for line in expected_lines if line not in report
+        )
+        yield from self.check_all_up()
+
+        after = self.monitors()
+        active = set(self.verdicts())
+        expected = {*before, new_name, *release.added} - {
+            old_name,
+            *release.removed,
+            *self.api_under_test.expected_paused,
+        }
         if active != expected:
             yield f"the second import is wrong about {sorted(active ^ expected)}"
-        if after[new]["id"] != before[old]["id"]:
-            yield f"{new} has lost its history"
-        for name in (new, release.changed):
+        if after[new_name]["id"] != before[old_name]["id"]:
+            yield f"{new_name} has lost its history"
+
+        for name in (new_name, release.changed):
             if (
                 after[name].get("notify") != ["hook"]
-                or EDIT not in (self.folder / f"{name}.yaml").read_text()
+                or MANUAL_EDIT not in (self.directory / f"{name}.yaml").read_text()
             ):
                 yield f"{name} has lost its edit"
-        files = {path: path.read_text() for path in self.folder.iterdir()}
+
+        files = {path: path.read_text() for path in self.directory.iterdir()}
         self.import_and_apply()
         yield from (
-            f"a third import changes {it.name}"
-            for it in self.folder.iterdir()
-            if it.read_text() != files.get(it)
+            f"a third import changes {path.name}"
+            for path in self.directory.iterdir()
+            if path.read_text() != files.get(path)
         )

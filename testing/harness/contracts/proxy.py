@@ -1,4 +1,4 @@
-"""A proxy that can rewrite the answers of an API."""
+"""A reverse proxy that can rewrite an API's responses."""
 
 import json
 import threading
@@ -12,53 +12,56 @@ from typing import Any
 from harness.addresses import split
 from harness.limits import REQUEST_DEADLINE
 
-OWN_HEADERS = ("connection", "content-length", "transfer-encoding")
+UNFORWARDED_HEADERS = ("connection", "content-length", "transfer-encoding")
 
 
 @dataclass
-class Answer:
+class Response:
     status: int
-    # The names are in lower case.
+    # Header names are lowercase.
     headers: dict[str, str]
     body: bytes
 
 
-Rewrite = Callable[[Answer], None]
+Rewrite = Callable[[Response], None]
 
 
-def in_json(change: Callable[[Any], object]) -> Rewrite:
+def edit_json(change: Callable[[Any], object]) -> Rewrite:
     """`change` edits the parsed body in place."""
 
-    def rewrite(answer: Answer) -> None:
-        change(body := json.loads(answer.body))
-        answer.body = json.dumps(body).encode()
+    def rewrite(response: Response) -> None:
+        change(body := json.loads(response.body))
+        response.body = json.dumps(body).encode()
 
     return rewrite
 
 
 def with_fields(**fields: object) -> Rewrite:
-    return in_json(lambda body: body.update(fields))
+    return edit_json(lambda body: body.update(fields))
 
 
-def as_html(answer: Answer) -> None:
-    answer.headers["content-type"] = "text/html"
+def as_html(response: Response) -> None:
+    response.headers["content-type"] = "text/html"
 
 
 class QuietHandler(BaseHTTPRequestHandler):
-    def send(self, answer: Answer) -> None:
+    def send(self, response: Response) -> None:
         with suppress(ConnectionError):
-            self.send_response_only(answer.status)
-            for name, value in {**answer.headers, "content-length": str(len(answer.body))}.items():
+            self.send_response_only(response.status)
+            for name, value in {
+                **response.headers,
+                "content-length": str(len(response.body)),
+            }.items():
                 self.send_header(name, value)
             self.end_headers()
-            self.wfile.write(answer.body)
+            self.wfile.write(response.body)
 
     def log_message(self, *_: object) -> None:
         pass
 
 
 class Server(ThreadingHTTPServer):
-    # The gate asks for all monitors at once.
+    # `hyperverge test` checks all monitors at once.
     request_queue_size = 512
 
 
@@ -69,13 +72,14 @@ def serve(address: str, handler: type[QuietHandler], cleanup: ExitStack) -> None
 
 
 class Proxy:
-    """It passes GETs on to `upstream`, which a new release may replace without a gap."""
+    """Forwards GET requests to `upstream`, which can be switched without downtime."""
 
     def __init__(self, address: str, cleanup: ExitStack) -> None:
-        self.address, self.upstream = address, ""
-        # Both by the path of the request.
+        self.address = address
+        self.upstream = ""
+        # Keyed by request path.
         self.rewrites: dict[str, Rewrite] = {}
-        self.asked: set[str] = set()
+        self.requested_paths: set[str] = set()
         proxy = self
 
         class Handler(QuietHandler):
@@ -85,23 +89,26 @@ class Proxy:
                     for name, value in self.headers.items()
                     if name.lower() != "accept-encoding"
                 }
-                # The API ends before the agent does.
+                # During teardown, the upstream stops before the agent.
                 with suppress(ConnectionError):
-                    self.send(proxy.answer(self.path, headers))
+                    self.send(proxy.respond(self.path, headers))
 
         serve(address, Handler, cleanup)
 
-    def answer(self, target: str, headers: dict[str, str]) -> Answer:
+    def respond(self, target: str, headers: dict[str, str]) -> Response:
         with closing(HTTPConnection(self.upstream, timeout=REQUEST_DEADLINE)) as connection:
             connection.request("GET", target, headers=headers)
-            given = connection.getresponse()
-            kept = {
+            upstream_response = connection.getresponse()
+            forwarded_headers = {
                 name.lower(): value
-                for name, value in given.getheaders()
-                if name.lower() not in OWN_HEADERS
+                for name, value in upstream_response.getheaders()
+                if name.lower() not in UNFORWARDED_HEADERS
             }
-            answer = Answer(given.status, kept, given.read())
-        self.asked.add(path := target.partition("?")[0])
+            response = Response(
+                upstream_response.status, forwarded_headers, upstream_response.read()
+            )
+
+        self.requested_paths.add(path := target.partition("?")[0])
         if rewrite := self.rewrites.get(path):
-            rewrite(answer)
-        return answer
+            rewrite(response)
+        return response

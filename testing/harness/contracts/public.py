@@ -1,4 +1,4 @@
-"""Converts a folder of other people's collections. No control plane runs, so nothing asks their targets."""
+"""Converts third-party collections. No control plane runs, so their targets are never contacted."""
 
 import json
 import re
@@ -8,96 +8,108 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from .command import Command
+from .environment import Cli
 
-LOST_REQUEST = re.compile(
+NOT_IMPORTED_PATTERN = re.compile(
     r"^not imported: (?:.* / )?(Item\d+): (?!.*This also applies to)(.+)$", re.MULTILINE
 )
-ADVICE = re.compile(r"--value '?([^=\n]+)=VALUE")
-# The first import must ask for all missing values.
-MOST_IMPORTS = 2
+SUGGESTED_VALUE_PATTERN = re.compile(r"--value '?([^=\n]+)=VALUE")
+# Two attempts must be enough, because the first report must list all missing values.
+MAX_IMPORT_ATTEMPTS = 2
 
 
-def below(node: Any) -> Iterator[Any]:
+def descendants(node: Any) -> Iterator[Any]:
     for child in node.get("item", []):
         yield child
-        yield from below(child)
+        yield from descendants(child)
 
 
-def convert(command: Command, file: Path, options: list[str]) -> tuple[str, str]:
-    """Returns the monitors, which `validate` has accepted, and the report."""
-    done = command.run("import", "postman", file, "--full-report", *options, codes=(0, 1))
-    if done.returncode == 0:
-        command.variables = dict.fromkeys(
-            re.findall(r"set the environment variable (\w+)", done.stderr), "made-up"
+def convert(cli: Cli, file: Path, options: list[str]) -> tuple[str, str]:
+    """Imports and validates a collection, and returns the monitor YAML and the import report."""
+    result = cli.run("import", "postman", file, "--full-report", *options, codes=(0, 1))
+    if result.returncode == 0:
+        cli.variables = dict.fromkeys(
+            re.findall(r"set the environment variable (\w+)", result.stderr), "made-up"
         )
-        (command.folder / "monitors.yaml").write_text(done.stdout)
-        command.run("validate", "--file", "monitors.yaml")
-    return done.stdout, done.stderr
+        (cli.directory / "monitors.yaml").write_text(result.stdout)
+        cli.run("validate", "--file", "monitors.yaml")
+    return result.stdout, result.stderr
 
 
-def tally(command: Command, file: Path, totals: Counter[str]) -> Iterator[str]:
+def check_collection(cli: Cli, file: Path, totals: Counter[str]) -> Iterator[str]:
     environment = file.with_suffix(".environment.json")
     options = [f"--environment={environment}"] if environment.exists() else []
-    convert(command, file, options)
-    # Names repeat in real collections, so a copy gets names that tell its requests apart.
-    root, copy = json.loads(file.read_bytes()), command.folder / "numbered.json"
+    convert(cli, file, options)
+    # Real collections contain duplicate names, so import a copy with a unique name for each item.
+    root = json.loads(file.read_bytes())
+    copy = cli.directory / "numbered.json"
     root = root.get("collection", root)
     titles = {}
-    for number, node in enumerate(below(root)):
-        titles[f"Item{number}"], node["name"] = node.get("name"), f"Item{number}"
+
+    for number, node in enumerate(descendants(root)):
+        titles[f"Item{number}"] = node.get("name")
+        node["name"] = f"Item{number}"
     copy.write_text(json.dumps(root))
-    requests = {node["name"] for node in below(root) if "request" in node}
-    counts, unnamed = Counter({"requests": len(requests)}), set[str]()
-    for attempt in range(MOST_IMPORTS):
-        monitors, report = convert(command, copy, options)
+
+    requests = {node["name"] for node in descendants(root) if "request" in node}
+    counts = Counter({"requests": len(requests)})
+    silently_dropped = set[str]()
+    for attempt in range(MAX_IMPORT_ATTEMPTS):
+        monitors, report = convert(cli, copy, options)
         converted = requests & set(
             re.findall(r"(?:title|name): (?:.* / )?(Item\d+)$", monitors, re.MULTILINE)
         )
-        unnamed |= requests - converted - {name for name, _ in LOST_REQUEST.findall(report)}
+        silently_dropped |= (
+            requests - converted - {name for name, _ in NOT_IMPORTED_PATTERN.findall(report)}
+        )
         counts["at once"] += 0 if attempt else len(converted)
         values = {
             name: "https://api.example.com" if re.search("(?i)url$", name) else "1"
-            for name in ADVICE.findall(report)
+            for name in SUGGESTED_VALUE_PATTERN.findall(report)
         }
-        more = {f"--value={name}={value}" for name, value in values.items()} - set(options)
-        if not more:
+        new_options = {f"--value={name}={value}" for name, value in values.items()} - set(options)
+
+        if not new_options:
             break
-        options += sorted(more)
+        options += sorted(new_options)
+
     yield from (
-        f"{file.name}: `{titles[name]}` is neither converted nor named" for name in sorted(unnamed)
+        f"{file.name}: `{titles[name]}` is neither converted nor named"
+        for name in sorted(silently_dropped)
     )
     counts["with values"] = len(converted)
     counts["paused"] = len(
         {
             name
-            for name, cause in LOST_REQUEST.findall(report)
+            for name, cause in NOT_IMPORTED_PATTERN.findall(report)
             if cause.endswith("The monitor is paused")
         }
     )
-    print(f"  {file.name}: {summary(counts)}")
+    print(f"  {file.name}: {format_summary(counts)}")
     totals.update(counts)
 
 
-def summary(counts: Counter[str]) -> str:
-    def share(part: str, whole: str) -> str:
+def format_summary(counts: Counter[str]) -> str:
+    def format_percentage(part: str, whole: str) -> str:
         return f"{counts[part]} ({counts[part] / counts[whole]:.0%})" if counts[whole] else "0"
 
     return (
-        f"of {counts['requests']} requests, {share('at once', 'requests')} convert at once "
-        f"and {share('with values', 'requests')} with the advised --value; "
-        f"{share('paused', 'requests')} are paused because they are not fully converted"
+        f"of {counts['requests']} requests, {format_percentage('at once', 'requests')} convert at once "
+        f"and {format_percentage('with values', 'requests')} with the advised --value; "
+        f"{format_percentage('paused', 'requests')} are paused because they are not fully converted"
     )
 
 
-def play(programs: Path, folder: Path) -> Iterator[str]:
+def find_problems(bin_dir: Path, directory: Path) -> Iterator[str]:
     files = [
-        it for it in sorted(folder.glob("*.json")) if not it.name.endswith(".environment.json")
+        path
+        for path in sorted(directory.glob("*.json"))
+        if not path.name.endswith(".environment.json")
     ]
     if not files:
-        yield f"{folder} has no collection"
+        yield f"{directory} has no collection"
     totals = Counter[str]()
     with tempfile.TemporaryDirectory(prefix="hyperverge-") as scratch:
         for file in files:
-            yield from tally(Command(programs, Path(scratch)), file, totals)
-    print(f"  {len(files)} collections: {summary(totals)}")
+            yield from check_collection(Cli(bin_dir, Path(scratch)), file, totals)
+    print(f"  {len(files)} collections: {format_summary(totals)}")

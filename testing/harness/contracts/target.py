@@ -1,4 +1,4 @@
-"""The target of the collection. It is healthy, or has one of `FAULTS`."""
+"""The server that the Postman collection tests. It can simulate any one of `FAULTS`."""
 
 import base64
 import email
@@ -13,10 +13,12 @@ from urllib.parse import parse_qsl, urlsplit
 
 from harness.clock import sleep
 
-from .proxy import Answer, QuietHandler, serve
+from .proxy import QuietHandler, Response, serve
 
-USER, PASSWORD, TOKEN = "ada", "made up:1", "a-made-up-token"
-TIME_LIMIT = 3.0
+USER = "ada"
+PASSWORD = "made up:1"
+TOKEN = "a-made-up-token"
+RESPONSE_LIMIT_SECONDS = 3.0
 ORDER: dict[str, Any] = {
     "id": 42,
     "name": "Green tea",
@@ -27,7 +29,7 @@ ORDER: dict[str, Any] = {
     "buyer": {"name": "Zoë", "e-mail": "zoe@example.com"},
     "lines": [{"count": 2}],
 }
-ORDERS: dict[str, object] = {
+FAULTY_ORDERS: dict[str, object] = {
     "other values": {
         "id": 7,
         "name": "Rum",
@@ -61,7 +63,7 @@ ORDERS: dict[str, object] = {
     "missing fields": {},
 }
 FAULTS = (
-    *ORDERS,
+    *FAULTY_ORDERS,
     "status 500",
     "status 202",
     "no JSON",
@@ -76,7 +78,7 @@ def md5(*parts: str) -> str:
     return hashlib.md5(":".join(parts).encode(), usedforsecurity=False).hexdigest()
 
 
-def parsed(content_type: str, body: bytes) -> object:
+def parse_body(content_type: str, body: bytes) -> object:
     if content_type.startswith("application/json"):
         return json.loads(body)
     if content_type.startswith("application/x-www-form-urlencoded"):
@@ -84,8 +86,8 @@ def parsed(content_type: str, body: bytes) -> object:
     if content_type.startswith("multipart/form-data"):
         form = email.message_from_bytes(f"Content-Type: {content_type}\r\n\r\n".encode() + body)
         return {
-            str(it.get_param("name", header="content-disposition")): it.get_payload()
-            for it in list(form.walk())[1:]
+            str(part.get_param("name", header="content-disposition")): part.get_payload()
+            for part in list(form.walk())[1:]
         }
     return body.decode()
 
@@ -99,38 +101,39 @@ class Target:
         class Handler(QuietHandler):
             def do_GET(self) -> None:
                 body = self.rfile.read(int(self.headers.get("content-length", 0)))
-                self.send(target.answer(self.command, self.path, self.headers, body))
+                self.send(target.respond(self.command, self.path, self.headers, body))
 
             do_POST = do_PUT = do_PATCH = do_DELETE = do_GET
 
         serve(address, Handler, cleanup)
 
-    def answer(self, method: str, target: str, headers: Message, body: bytes) -> Answer:
+    def respond(self, method: str, target: str, headers: Message, body: bytes) -> Response:
         url = urlsplit(target)
         query = dict(parse_qsl(url.query))
-        if url.path.startswith("/private/") and not self.admits(
+        if url.path.startswith("/private/") and not self.is_authorised(
             url.path.split("/")[2], method, target, headers, query
         ):
-            return Answer(
+            return Response(
                 401,
                 {"www-authenticate": 'Digest realm="shop", nonce="abc", qop="auth", algorithm=MD5'},
                 b"",
             )
+
         if self.fault == "slow" and url.path == "/timed":
-            sleep(TIME_LIMIT + 0.3)
+            sleep(RESPONSE_LIMIT_SECONDS + 0.3)
         status, content = self.route(
-            method, url.path, query, parsed(headers.get("content-type", ""), body)
+            method, url.path, query, parse_body(headers.get("content-type", ""), body)
         )
-        own = {
+        normal_headers = {
             "content-type": "application/json; charset=utf-8",
             "x-version": "2",
             "location": "/order",
         }
-        return Answer(
+        return Response(
             {"status 500": 500, "status 202": 202}.get(self.fault, status),
             {"content-type": "text/plain", "x-debug": "on"}
             if self.fault == "other headers"
-            else own,
+            else normal_headers,
             b"<h1>error</h1>"
             if self.fault == "no JSON"
             else json.dumps(content, ensure_ascii=False).encode(),
@@ -142,7 +145,7 @@ class Target:
         body = None if self.fault == "lost writes" else body
         match method, path.split("/")[1:]:
             case _, ["echo", *rest]:
-                # An answer to GraphQL needs `data`.
+                # A GraphQL response must contain `data`.
                 return 200, {"method": method, "rest": rest, "query": query, "data": {"body": body}}
             case "POST", ["token"]:
                 return 200, {"access_token": TOKEN, "token_type": "Bearer", "expires_in": 3600}
@@ -155,24 +158,25 @@ class Target:
                     "note": self.notes.pop(key) if method == "DELETE" else self.notes[key],
                 }
             case "GET", ["order" | "timed"] | ["private", _]:
-                return 200, ORDERS.get(self.fault, ORDER)
+                return 200, FAULTY_ORDERS.get(self.fault, ORDER)
             case "GET", ["moved"]:
                 return 302, {}
         return 404, {}
 
-    def admits(
-        self, kind: str, method: str, target: str, headers: Message, query: dict[str, str]
+    def is_authorised(
+        self, scheme: str, method: str, target: str, headers: Message, query: dict[str, str]
     ) -> bool:
-        given = headers.get("authorization", "")
-        fields = dict(re.findall(r'(\w+)="?([^",]*)', given))
+        authorization = headers.get("authorization", "")
+        fields = dict(re.findall(r'(\w+)="?([^",]*)', authorization))
         nonces = (fields.get(name, "") for name in ("nonce", "nc", "cnonce", "qop"))
-        is_right = {
-            "bearer": given == f"Bearer {TOKEN}",
-            "basic": given == f"Basic {base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}",
+        valid_by_scheme = {
+            "bearer": authorization == f"Bearer {TOKEN}",
+            "basic": authorization
+            == f"Basic {base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}",
             "digest": fields.get("response")
             == md5(md5(USER, "shop", PASSWORD), *nonces, md5(method, target)),
             "header": headers.get("x-api-key") == TOKEN,
             "query": query.get("key") == TOKEN,
-            "none": not given,
+            "none": not authorization,
         }
-        return is_right[kind] and self.fault != "other credentials"
+        return valid_by_scheme[scheme] and self.fault != "other credentials"

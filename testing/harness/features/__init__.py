@@ -1,1 +1,1 @@
-"""Each program follows one feature through a real installation and the services that it needs."""
+"""End-to-end tests that each exercise one feature with a real installation and real services."""

@@ -12,20 +12,25 @@ from harness.limits import SETTLE_DEADLINE, STOP_DEADLINE
 
 
 class Cluster:
-    def __init__(self, folder: Path) -> None:
-        self.folder, self.token = folder, secrets.token_hex(16)
-        self.address, self.etcd = free_address("127.0.0.1"), f"http://{free_address('127.0.0.1')}"
-        self.authority = folder / "certificates/apiserver.crt"
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.token = secrets.token_hex(16)
+        self.address = free_address("127.0.0.1")
+        self.etcd_url = f"http://{free_address('127.0.0.1')}"
+        self.ca_file = directory / "certificates/apiserver.crt"
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
     def open(self) -> None:
-        (self.folder / "tokens.csv").write_text(f"{self.token},admin,admin,system:masters\n")
+        (self.directory / "tokens.csv").write_text(f"{self.token},admin,admin,system:masters\n")
         subprocess.run(
-            ["openssl", "genrsa", "-out", "accounts.key", "2048"], cwd=self.folder, check=True
+            ["openssl", "genrsa", "-out", "accounts.key", "2048"], cwd=self.directory, check=True
         )
-        peer = f"http://{free_address('127.0.0.1')}"
-        clients = {"listen-client-urls": self.etcd, "advertise-client-urls": self.etcd}
-        self.spawn("etcd", {"data-dir": "etcd", "listen-peer-urls": peer, **clients})
+        peer_url = f"http://{free_address('127.0.0.1')}"
+        client_options = {
+            "listen-client-urls": self.etcd_url,
+            "advertise-client-urls": self.etcd_url,
+        }
+        self.spawn("etcd", {"data-dir": "etcd", "listen-peer-urls": peer_url, **client_options})
         self.start_api_server()
 
     def close(self) -> None:
@@ -33,10 +38,10 @@ class Cluster:
             self.kill(program)
 
     def spawn(self, program: str, options: Mapping[str, str]) -> None:
-        with (self.folder / f"{program}.log").open("ab") as log:
+        with (self.directory / f"{program}.log").open("ab") as log:
             command = [program, *(f"--{name}={value}" for name, value in options.items())]
             self.processes[program] = subprocess.Popen(
-                command, cwd=self.folder, stdout=log, stderr=log
+                command, cwd=self.directory, stdout=log, stderr=log
             )
 
     def kill(self, program: str) -> None:
@@ -47,7 +52,7 @@ class Cluster:
     def start_api_server(self) -> None:
         host, port = self.address.split(":")
         options = {
-            "etcd-servers": self.etcd,
+            "etcd-servers": self.etcd_url,
             "cert-dir": "certificates",
             "bind-address": host,
             "advertise-address": host,
@@ -63,29 +68,29 @@ class Cluster:
         self.spawn("kube-apiserver", options)
         wait_for(
             "the API server",
-            lambda: self.call("get", "--raw", "/readyz").returncode == 0,
+            lambda: self.try_kubectl("get", "--raw", "/readyz").returncode == 0,
             SETTLE_DEADLINE,
         )
 
-    def call(self, *arguments: str, text: str = "") -> "subprocess.CompletedProcess[str]":
+    def try_kubectl(self, *arguments: str, text: str = "") -> "subprocess.CompletedProcess[str]":
         command = [
             "kubectl",
             "--kubeconfig=/dev/null",
-            f"--cache-dir={self.folder}/cache",
+            f"--cache-dir={self.directory}/cache",
             f"--token={self.token}",
         ]
         command += [
             f"--server=https://{self.address}",
-            f"--certificate-authority={self.authority}",
+            f"--certificate-authority={self.ca_file}",
             *arguments,
         ]
         return subprocess.run(command, input=text, capture_output=True, text=True, check=False)
 
     def kubectl(self, *arguments: str, text: str = "") -> str:
-        done = self.call(*arguments, text=text)
-        if done.returncode != 0:
-            raise Broken(f"kubectl {' '.join(arguments)}: {done.stderr}")
-        return done.stdout
+        result = self.try_kubectl(*arguments, text=text)
+        if result.returncode != 0:
+            raise Broken(f"kubectl {' '.join(arguments)}: {result.stderr}")
+        return result.stdout
 
     def create(self, objects: Sequence[Mapping[str, object]]) -> None:
         self.kubectl(

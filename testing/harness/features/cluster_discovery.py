@@ -1,4 +1,4 @@
-"""`hyperverge discover` follows a real API server, with the rights that the chart gives. The exit code is 1 for a missed goal."""
+"""Tests `hyperverge discover` against a real Kubernetes API server, with the chart's RBAC rules."""
 
 import json
 import subprocess
@@ -10,25 +10,25 @@ from harness.clock import sleep, wait_for
 from harness.limits import SETTLE_DEADLINE
 
 from .cluster import Cluster
-from .discoverer import Discoverer, run_with_installation
+from .discovery_runner import DiscoveryRunner, run_with_installation
 
 CHART = Path(__file__).resolve().parents[3] / "deploy/helm/hyperverge"
-GOAL = 30.0
-# New Ingresses are spread over the default interval of `discover`.
-INTERVAL = 10.0
-SAMPLES = 10
-RESTARTS = 3
-# Enough for several pages of a list, and several requests to the control plane.
-MANY = 1_000
-VERSIONS = {
+MAX_DISCOVERY_SECONDS = 30.0
+# The default polling interval of `discover`. Ingresses are created at different points in it.
+DISCOVERY_INTERVAL_SECONDS = 10.0
+SAMPLE_COUNT = 10
+RESTART_COUNT = 3
+# Enough to need pagination, and several requests to the control plane.
+BULK_INGRESS_COUNT = 1_000
+API_VERSIONS = {
     "Ingress": "networking.k8s.io/v1",
     "HTTPRoute": "gateway.networking.k8s.io/v1",
     "Service": "v1",
 }
-# No name is looked up, and every check stays on this machine.
-TEMPLATE = "network: { addresses: [127.0.0.1] }\n"
-# The real definition is in no package. This one stores the same objects, without checking them.
-ROUTE_DEFINITION = """
+# Pins the address, so that checks skip DNS and never leave this machine.
+MONITOR_TEMPLATE = "network: { addresses: [127.0.0.1] }\n"
+# A minimal CRD without validation, because the real one isn't available as a package.
+HTTP_ROUTE_CRD = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -41,12 +41,12 @@ spec:
   versions:
     - { name: v1, served: true, storage: true, schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } } }
 """
-VAULT = {
+VAULT_SIDECAR = {
     "name": "vault",
     "image": "vault",
     "volumeMounts": [{"name": "token", "mountPath": "/run/vault"}],
 }
-HOSTED = {
+MANAGED_CLUSTER_VALUES = {
     "publicUrl": "https://a.example",
     "ingress": {"enabled": True},
     "serviceAccount": {
@@ -55,9 +55,9 @@ HOSTED = {
         "annotations": {"eks.amazonaws.com/role-arn": "made-up"},
     },
     "extraVolumes": [{"name": "token", "emptyDir": {}}],
-    "extraVolumeMounts": VAULT["volumeMounts"],
-    "extraInitContainers": [VAULT | {"name": "login"}],
-    "extraContainers": [VAULT],
+    "extraVolumeMounts": VAULT_SIDECAR["volumeMounts"],
+    "extraInitContainers": [VAULT_SIDECAR | {"name": "login"}],
+    "extraContainers": [VAULT_SIDECAR],
     "link": {
         "serviceType": "LoadBalancer",
         "sessionAffinity": "None",
@@ -66,14 +66,18 @@ HOSTED = {
 }
 
 
-def chart_is_accepted(cluster: Cluster) -> None:
-    """With the values for secret managers, EKS and OpenShift. The server checks a pod more strictly than its StatefulSet."""
+def check_chart_is_accepted(cluster: Cluster) -> None:
+    """Installs the chart with the values for secret managers, EKS and OpenShift.
+
+    Also creates the pod itself, because Kubernetes validates pods more strictly than StatefulSets.
+    """
     cluster.kubectl("create", "namespace", "hosted")
-    values = json.dumps({"controlPlane": HOSTED, "fixedIds": False})
+    values = json.dumps({"controlPlane": MANAGED_CLUSTER_VALUES, "fixedIds": False})
     command = ["helm", "template", "hosted", str(CHART), "--namespace=hosted", "--values=-"]
     cluster.kubectl(
         "create", "-f", "-", text=subprocess.check_output(command, input=values, text=True)
     )
+
     pod = json.loads(cluster.kubectl("get", "statefulset", "--namespace=hosted", "-o", "json"))[
         "items"
     ][0]["spec"]["template"]["spec"]
@@ -97,14 +101,18 @@ def chart_is_accepted(cluster: Cluster) -> None:
 
 
 class Campaign:
-    def __init__(self, discoverer: Discoverer, cluster: Cluster) -> None:
-        self.discoverer, self.cluster = discoverer, cluster
-        self.port = int(discoverer.address.split(":")[1])
-        self.template, self.token = cluster.folder / "template.yaml", cluster.folder / "token"
-        self.template.write_text(TEMPLATE)
+    def __init__(self, discovery: DiscoveryRunner, cluster: Cluster) -> None:
+        self.discovery = discovery
+        self.cluster = cluster
+        self.port = int(discovery.address.split(":")[1])
+        self.template = cluster.directory / "template.yaml"
+        self.token = cluster.directory / "token"
+        self.template.write_text(MONITOR_TEMPLATE)
 
     def install_chart(self, release: str, *namespaces: str) -> list[str]:
-        """Returns the arguments of the chart's container, and those that replace its service account."""
+        """Installs the discovery resources, and returns the arguments to run `discover` as their
+        pod.
+        """
         values = {
             "discovery": {
                 "enabled": True,
@@ -129,18 +137,26 @@ class Campaign:
             text=subprocess.check_output(command, input=json.dumps(values), text=True),
         )
         self.token.write_text(self.cluster.kubectl("create", "token", f"{release}-discovery"))
+
         deployment = json.loads(
             self.cluster.kubectl("get", "deployment", f"{release}-discovery", "-o", "json")
         )
         arguments = deployment["spec"]["template"]["spec"]["containers"][0]["args"]
-        access = [
+        connection_arguments = [
             f"--server=https://{self.cluster.address}",
-            f"--certificate-authority={self.cluster.authority}",
+            f"--certificate-authority={self.cluster.ca_file}",
         ]
-        own = [one for one in arguments if one not in ("discover", "--watch")]
-        return [*own, *access, f"--token-file={self.token}", f"--template={self.template}"]
+        chart_arguments = [
+            argument for argument in arguments if argument not in ("discover", "--watch")
+        ]
+        return [
+            *chart_arguments,
+            *connection_arguments,
+            f"--token-file={self.token}",
+            f"--template={self.template}",
+        ]
 
-    def object(self, kind: str, name: str, namespace: str = "default") -> dict[str, object]:
+    def manifest(self, kind: str, name: str, namespace: str = "default") -> dict[str, object]:
         annotations = {
             "hyperverge/port": str(self.port),
             "hyperverge/path": f"/{name}",
@@ -156,7 +172,7 @@ class Campaign:
         }
         metadata = {"name": name, "namespace": namespace, "annotations": annotations}
         return {
-            "apiVersion": VERSIONS[kind],
+            "apiVersion": API_VERSIONS[kind],
             "kind": kind,
             "metadata": metadata,
             "spec": specs[kind],
@@ -164,78 +180,96 @@ class Campaign:
 
     def seconds_until_checked(self, kind: str, name: str) -> float:
         start = time.time()
-        self.cluster.create([self.object(kind, name)])
-        return self.discoverer.wait_for_check(f"/{name}") - start
+        self.cluster.create([self.manifest(kind, name)])
+        return self.discovery.wait_for_check(f"/{name}") - start
 
     def new_objects_are_checked(self, arguments: list[str]) -> None:
-        with self.discoverer.watching(*arguments, "--grace=0s"):
-            starts = {}
-            for name in (f"new-{number}" for number in range(SAMPLES)):
-                starts[name] = time.time()
-                self.cluster.create([self.object("Ingress", name)])
-                sleep(INTERVAL * (1 + 1 / SAMPLES))
-            times = sorted(
-                self.discoverer.wait_for_check(f"/{name}") - start for name, start in starts.items()
+        with self.discovery.watch_in_background(*arguments, "--grace=0s"):
+            created_at = {}
+            for name in (f"new-{number}" for number in range(SAMPLE_COUNT)):
+                created_at[name] = time.time()
+                self.cluster.create([self.manifest("Ingress", name)])
+                sleep(DISCOVERY_INTERVAL_SECONDS * (1 + 1 / SAMPLE_COUNT))
+
+            ingress_delays = sorted(
+                self.discovery.wait_for_check(f"/{name}") - start
+                for name, start in created_at.items()
             )
-            self.cluster.kubectl("create", "-f", "-", text=ROUTE_DEFINITION)
+            self.cluster.kubectl("create", "-f", "-", text=HTTP_ROUTE_CRD)
             self.cluster.kubectl("wait", "--for=condition=Established", "crd", "--all")
-            others = [
+
+            other_delays = [
                 self.seconds_until_checked(kind, kind.lower()) for kind in ("HTTPRoute", "Service")
             ]
-            states = self.discoverer.states("all")
+            states = self.discovery.enabled_by_target("all")
             self.cluster.kubectl("delete", "ingress", "new-0")
-            self.discoverer.wait_for_states(
+            self.discovery.wait_for_states(
                 "all", {**states, f"http://new-0.test:{self.port}/new-0": False}
             )
-        print("==> seconds until a new Ingress is checked:", *(f"{one:.1f}" for one in times))
-        print("==> an HTTPRoute and a Service:", *(f"{one:.1f}" for one in others))
-        assert max(times + others) <= GOAL
+
+        print(
+            "==> seconds until a new Ingress is checked:",
+            *(f"{delay:.1f}" for delay in ingress_delays),
+        )
+        print("==> an HTTPRoute and a Service:", *(f"{delay:.1f}" for delay in other_delays))
+        assert max(ingress_delays + other_delays) <= MAX_DISCOVERY_SECONDS
 
     def restarts_delete_nothing(self, arguments: list[str]) -> None:
         def revisions() -> set[tuple[str, int]]:
-            return {(one["id"], one["revision"]) for one in self.discoverer.monitors("all")}
+            return {
+                (monitor["id"], monitor["revision"]) for monitor in self.discovery.monitors("all")
+            }
 
-        with self.discoverer.watching(*arguments, "--prune", "--grace=0s", "--interval=1s"):
-            self.discoverer.wait_for_line("deleted: new-0-test")
+        with self.discovery.watch_in_background(
+            *arguments, "--prune", "--grace=0s", "--interval=1s"
+        ):
+            self.discovery.wait_for_output("deleted: new-0-test")
             before = revisions()
-            for number in range(RESTARTS):
-                failures = self.discoverer.log.read_text().count("failed: could not list")
+            for number in range(RESTART_COUNT):
+                failures = self.discovery.log.read_text().count("failed: could not list")
                 self.cluster.kill("kube-apiserver")
-                self.discoverer.wait_for_line("failed: could not list", failures + 1)
+                self.discovery.wait_for_output("failed: could not list", failures + 1)
                 self.cluster.start_api_server()
                 self.seconds_until_checked("Ingress", f"after-{number}")
             assert before <= revisions(), "a restart changed or deleted a monitor"
-        print(f"==> {RESTARTS} restarts of the API server changed none of {len(before)} monitors")
+        print(
+            f"==> {RESTART_COUNT} restarts of the API server changed none of {len(before)} monitors"
+        )
 
-    def namespace_needs_only_its_own_rights(self) -> None:
+    def namespaced_role_is_sufficient(self) -> None:
         self.cluster.kubectl("create", "namespace", "shop")
         arguments = self.install_chart("shop", "shop")
         self.cluster.create(
-            [self.object("Ingress", f"many-{number}", "shop") for number in range(MANY)]
+            [
+                self.manifest("Ingress", f"many-{number}", "shop")
+                for number in range(BULK_INGRESS_COUNT)
+            ]
         )
-        for what in ("new", "unchanged"):
+
+        for label in ("new", "unchanged"):
             start = time.time()
-            assert self.discoverer.run(*arguments).returncode == 0
-            print(f"==> {MANY} {what} Ingresses take {time.time() - start:.1f} s")
-        assert len(self.discoverer.monitors("shop")) == MANY
+            assert self.discovery.run(*arguments).returncode == 0
+            print(f"==> {BULK_INGRESS_COUNT} {label} Ingresses take {time.time() - start:.1f} s")
+
+        assert len(self.discovery.monitors("shop")) == BULK_INGRESS_COUNT
         self.cluster.kubectl("delete", "rolebinding", "--all", "--namespace=shop")
         wait_for(
             "the refusal",
-            lambda: "403" in self.discoverer.run(*arguments, "--prune").stderr,
+            lambda: "403" in self.discovery.run(*arguments, "--prune").stderr,
             SETTLE_DEADLINE,
         )
-        assert sum(self.discoverer.states("shop").values()) == MANY
+        assert sum(self.discovery.enabled_by_target("shop").values()) == BULK_INGRESS_COUNT
 
 
-def play(discoverer: Discoverer) -> None:
-    with closing(Cluster(discoverer.installation.folder)) as cluster:
+def run_scenario(discovery: DiscoveryRunner) -> None:
+    with closing(Cluster(discovery.installation.folder)) as cluster:
         cluster.open()
-        chart_is_accepted(cluster)
-        campaign = Campaign(discoverer, cluster)
+        check_chart_is_accepted(cluster)
+        campaign = Campaign(discovery, cluster)
         arguments = campaign.install_chart("all")
         campaign.new_objects_are_checked(arguments)
         campaign.restarts_delete_nothing(arguments)
-        campaign.namespace_needs_only_its_own_rights()
+        campaign.namespaced_role_is_sufficient()
 
 
-run_with_installation(play, __doc__)
+run_with_installation(run_scenario, __doc__)

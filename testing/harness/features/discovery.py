@@ -1,50 +1,72 @@
-"""`hyperverge discover` follows lists of Prometheus against a real control plane. The exit code is 1 for a wrong result."""
+"""Tests `hyperverge discover` with Prometheus file and HTTP service discovery."""
 
 import json
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from .discoverer import Discoverer, run_with_installation
+from .discovery_runner import DiscoveryRunner, run_with_installation
 
 
-def follows_a_file(discoverer: Discoverer) -> None:
-    file = discoverer.installation.folder / "targets.json"
-    first, second = discoverer.url("/first"), discoverer.url("/second")
+def check_file_discovery(discovery: DiscoveryRunner) -> None:
+    file = discovery.installation.folder / "targets.json"
+    first = discovery.url("/first")
+    second = discovery.url("/second")
 
     def discover(text: str, *options: str) -> int:
         file.write_text(text)
-        return discoverer.run("file-sd", str(file), "--source", "file", *options).returncode
+        return discovery.run("file-sd", str(file), "--source", "file", *options).returncode
 
-    both, one = (json.dumps([{"targets": urls}]) for urls in ([first, second], [first]))
-    assert discover(both, "--dry-run") == 7 and not discoverer.states("file")
-    assert discover(both) == 0 and discover(both, "--dry-run") == 0
-    discoverer.wait_for_check("/first")
-    ids = {monitor["id"] for monitor in discoverer.monitors("file")}
-    for damaged in ("", "[]", one[:-3]):
+    both_targets, first_only = (
+        json.dumps([{"targets": urls}]) for urls in ([first, second], [first])
+    )
+    assert discover(both_targets, "--dry-run") == 7 and not discovery.enabled_by_target("file")
+    assert discover(both_targets) == 0 and discover(both_targets, "--dry-run") == 0
+    discovery.wait_for_check("/first")
+
+    ids = {monitor["id"] for monitor in discovery.monitors("file")}
+    for damaged in ("", "[]", first_only[:-3]):
         assert discover(damaged, "--prune") == 1, damaged
-        assert discoverer.states("file") == {first: True, second: True}
-    file.write_text(one)
-    with discoverer.watching("file-sd", str(file), "--source", "file"):
-        discoverer.wait_for_line("the target is no longer listed")
-        assert discoverer.states("file") == {first: True, second: True}, "it has a grace by default"
-    assert discover(one) == 0 and discoverer.states("file") == {first: True, second: False}
-    assert discover(one, "--dry-run") == 0
-    assert discover(both) == 0 and discoverer.states("file") == {first: True, second: True}
-    assert ids == {monitor["id"] for monitor in discoverer.monitors("file")}, (
+        assert discovery.enabled_by_target("file") == {first: True, second: True}
+
+    file.write_text(first_only)
+    with discovery.watch_in_background("file-sd", str(file), "--source", "file"):
+        discovery.wait_for_output("the target is no longer listed")
+        assert discovery.enabled_by_target("file") == {first: True, second: True}, (
+            "it has a grace by default"
+        )
+
+    assert discover(first_only) == 0 and discovery.enabled_by_target("file") == {
+        first: True,
+        second: False,
+    }
+    assert discover(first_only, "--dry-run") == 0
+    assert discover(both_targets) == 0 and discovery.enabled_by_target("file") == {
+        first: True,
+        second: True,
+    }
+    assert ids == {monitor["id"] for monitor in discovery.monitors("file")}, (
         "a monitor lost its history"
     )
-    assert discover(one, "--prune") == 0 and discoverer.states("file") == {first: True}
-    assert discover("[]", "--allow-empty") == 0 and discoverer.states("file") == {first: False}
+    assert discover(first_only, "--prune") == 0 and discovery.enabled_by_target("file") == {
+        first: True
+    }
+    assert discover("[]", "--allow-empty") == 0 and discovery.enabled_by_target("file") == {
+        first: False
+    }
 
 
-def skips_only_bad_targets(discoverer: Discoverer) -> None:
-    api, folder = discoverer.installation.api, discoverer.installation.folder
-    file, template = folder / "teams.json", folder / "template.yaml"
+def check_invalid_targets_are_skipped(discovery: DiscoveryRunner) -> None:
+    api = discovery.installation.api
+    directory = discovery.installation.folder
+    file = directory / "teams.json"
+    template = directory / "template.yaml"
     template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
-    urls = {name: discoverer.url(f"/{name}") for name in ("by-hand", "in-git", "wrong", "good")}
-    api.create("monitors", {"name": "by-hand", "target": discoverer.url("/own")})
-    in_git = {"kind": "Monitor", "name": "in-git", "target": discoverer.url("/own")}
-    api.call("POST", "apply", {"source": "teams", "resources": [in_git]})
+
+    urls = {name: discovery.url(f"/{name}") for name in ("by-hand", "in-git", "wrong", "good")}
+    api.create("monitors", {"name": "by-hand", "target": discovery.url("/own")})
+    managed_monitor = {"kind": "Monitor", "name": "in-git", "target": discovery.url("/own")}
+    api.call("POST", "apply", {"source": "teams", "resources": [managed_monitor]})
+
     for channel, skipped in (("hook", 2), ("missing", 3)):
         groups = [
             {"targets": [url], "labels": {"id": name, "round": channel}}
@@ -52,7 +74,8 @@ def skips_only_bad_targets(discoverer: Discoverer) -> None:
         ]
         groups[2]["labels"] = {"id": "wrong", "channel": channel}
         file.write_text(json.dumps(groups))
-        done = discoverer.run(
+
+        result = discovery.run(
             "file-sd",
             str(file),
             "--source",
@@ -62,21 +85,24 @@ def skips_only_bad_targets(discoverer: Discoverer) -> None:
             "--prune",
             "--json",
         )
-        assert done.returncode == 5 and len(json.loads(done.stdout)["skipped"]) == skipped, done
-        assert discoverer.states("teams") == {urls["wrong"]: True, urls["good"]: True}
+        assert result.returncode == 5 and len(json.loads(result.stdout)["skipped"]) == skipped, (
+            result
+        )
+        assert discovery.enabled_by_target("teams") == {urls["wrong"]: True, urls["good"]: True}
+
         monitors = {monitor["name"]: monitor for monitor in api.items("monitors")}
         assert monitors["good"]["labels"]["round"] == channel
         assert (
-            monitors["by-hand"]["target"] == monitors["in-git"]["target"] == discoverer.url("/own")
+            monitors["by-hand"]["target"] == monitors["in-git"]["target"] == discovery.url("/own")
         )
 
 
-def retires_nothing_while_a_successor_is_unknown(discoverer: Discoverer) -> None:
-    file, template = (
-        discoverer.installation.folder / name for name in ("moves.json", "moves.yaml")
-    )
+def check_invalid_replacement_keeps_old_monitor(discovery: DiscoveryRunner) -> None:
+    file, template = (discovery.installation.folder / name for name in ("moves.json", "moves.yaml"))
     template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
-    kept, moving = discoverer.url("/kept"), discoverer.url("/moving")
+
+    kept = discovery.url("/kept")
+    moving = discovery.url("/moving")
 
     def discover(labels: dict[str, str], *options: str) -> tuple[int, list[str]]:
         file.write_text(
@@ -87,22 +113,23 @@ def retires_nothing_while_a_successor_is_unknown(discoverer: Discoverer) -> None
                 ]
             )
         )
-        done = discoverer.run(
+
+        result = discovery.run(
             "file-sd", str(file), "--source", "moves", "--template", str(template), *options
         )
-        return done.returncode, sorted(
-            one["name"] for one in discoverer.monitors("moves") if one["enabled"]
+        return result.returncode, sorted(
+            monitor["name"] for monitor in discovery.monitors("moves") if monitor["enabled"]
         )
 
     assert discover({"id": "old"}) == (0, ["kept", "old"])
-    unsure: list[dict[str, str]] = [{}, {"id": "new", "channel": "missing"}]
-    for labels in unsure:
+    invalid_labels: list[dict[str, str]] = [{}, {"id": "new", "channel": "missing"}]
+    for labels in invalid_labels:
         assert discover(labels) == discover(labels, "--prune") == (5, ["kept", "old"]), labels
     assert discover({"id": "new"}) == (0, ["kept", "new"])
 
 
-class ListServer(BaseHTTPRequestHandler):
-    """It fails while it has no targets."""
+class HttpSdHandler(BaseHTTPRequestHandler):
+    """An HTTP service discovery endpoint that returns HTTP 503 while `targets` is empty."""
 
     targets: tuple[str, ...] = ()
 
@@ -118,13 +145,14 @@ class ListServer(BaseHTTPRequestHandler):
         pass
 
 
-def watches_a_server(discoverer: Discoverer) -> None:
-    server = ThreadingHTTPServer(("127.0.0.1", 0), ListServer)
+def check_http_discovery(discovery: DiscoveryRunner) -> None:
+    server = ThreadingHTTPServer(("127.0.0.1", 0), HttpSdHandler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    token = discoverer.installation.folder / "token"
+    token = discovery.installation.folder / "token"
     token.write_text("made-up\n")
-    first, second, third = (discoverer.url(f"/listed-{number}") for number in range(3))
-    ListServer.targets = (first, second)
+
+    first, second, third = (discovery.url(f"/listed-{number}") for number in range(3))
+    HttpSdHandler.targets = (first, second)
     options = [
         "--token-file",
         str(token),
@@ -135,26 +163,29 @@ def watches_a_server(discoverer: Discoverer) -> None:
         "--grace",
         "2s",
     ]
-    with discoverer.watching("http-sd", f"http://127.0.0.1:{server.server_port}/", *options):
-        discoverer.wait_for_states("server", {first: True, second: True})
+
+    with discovery.watch_in_background(
+        "http-sd", f"http://127.0.0.1:{server.server_port}/", *options
+    ):
+        discovery.wait_for_states("server", {first: True, second: True})
         assert all(
-            monitor["labels"]["version"] == "1.10" for monitor in discoverer.monitors("server")
+            monitor["labels"]["version"] == "1.10" for monitor in discovery.monitors("server")
         )
-        ListServer.targets = ()
-        discoverer.wait_for_line("the server returned HTTP 503")
-        assert discoverer.states("server") == {first: True, second: True}
-        with discoverer.installation.control_plane_absent(kill=True):
-            ListServer.targets = (first, third)
-            discoverer.wait_for_line("is not reachable")
-        discoverer.wait_for_line("the target is no longer listed")
-        discoverer.wait_for_states("server", {first: True, second: False, third: True})
+        HttpSdHandler.targets = ()
+        discovery.wait_for_output("the server returned HTTP 503")
+        assert discovery.enabled_by_target("server") == {first: True, second: True}
+        with discovery.installation.control_plane_absent(kill=True):
+            HttpSdHandler.targets = (first, third)
+            discovery.wait_for_output("is not reachable")
+        discovery.wait_for_output("the target is no longer listed")
+        discovery.wait_for_states("server", {first: True, second: False, third: True})
 
 
-def play(discoverer: Discoverer) -> None:
-    follows_a_file(discoverer)
-    skips_only_bad_targets(discoverer)
-    retires_nothing_while_a_successor_is_unknown(discoverer)
-    watches_a_server(discoverer)
+def run_scenario(discovery: DiscoveryRunner) -> None:
+    check_file_discovery(discovery)
+    check_invalid_targets_are_skipped(discovery)
+    check_invalid_replacement_keeps_old_monitor(discovery)
+    check_http_discovery(discovery)
 
 
-run_with_installation(play, __doc__)
+run_with_installation(run_scenario, __doc__)

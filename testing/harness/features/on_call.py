@@ -1,7 +1,8 @@
-"""Plays what people on call go through against real processes. The exit code is 1 if a receiver holds wrong alerts.
+"""Tests on-call scenarios with real processes. Exits with 1 if a receiver has incorrect alerts.
 
-- `teams`: monitors of two teams share a host. One warns, both fail, and they recover one after the other.
-- `escalation`: three steps, with a killed control plane between the first two, and an acknowledgement before a fourth.
+- `teams`: two teams monitor one host. One monitor degrades, both fail, and they recover in turn.
+- `escalation`: the control plane is killed after the first escalation step, and the incident is
+  acknowledged before the fourth.
 """
 
 import argparse
@@ -20,35 +21,38 @@ from harness.limits import REGIONS, SETTLE_DEADLINE
 from harness.spans import Span, State
 from harness.timeline.limits import WARN_LATENCY
 from harness.timeline.log import Fault, MonitorLog
-from harness.timeline.target import target
+from harness.timeline.target import target_handler
 
-# Seconds after the first notification. The last step must not happen.
-STEPS = (3.0, 25.0, 30.0, 40.0)
+# Seconds after the first notification. The acknowledgement must cancel the last step.
+ESCALATION_DELAYS = (3.0, 25.0, 30.0, 40.0)
 # How late a step may be on a busy machine.
-STEP_DELAY = 6.0
+STEP_TOLERANCE_SECONDS = 6.0
 
 
-class Service:
-    """A monitor whose target answers as it is told."""
+class MonitoredService:
+    """A monitor whose target can be switched between up, degraded and down."""
 
     def __init__(
-        self, installation: Installation, name: str, host: str, more: Mapping[str, object]
+        self, installation: Installation, name: str, host: str, extra_fields: Mapping[str, object]
     ) -> None:
         self.log = MonitorLog()
-        url = f"http://{installation.servers.listen(host, target(self.log))}/"
-        # A monitor that flaps would keep its alert.
-        times = {"interval": "2s", "timeout": "2s", "policy": {"flap": {"changes": 0}}}
-        installation.api.create("monitors", {"name": name, "target": url, **times, **more})
+        url = f"http://{installation.servers.listen(host, target_handler(self.log))}/"
+        # Disable flap detection, which would keep the alert open.
+        timing_fields = {"interval": "2s", "timeout": "2s", "policy": {"flap": {"changes": 0}}}
+        installation.api.create(
+            "monitors", {"name": name, "target": url, **timing_fields, **extra_fields}
+        )
 
-    def answer(self, state: State) -> None:
+    def set_state(self, state: State) -> None:
         self.log.faults = [Fault("all-regions", Span(time.time(), inf), state)]
 
 
-def teams(installation: Installation) -> None:
-    host, alerting = next(installation.target_hosts), Alerting(installation)
+def check_team_routing(installation: Installation) -> None:
+    host = next(installation.target_hosts)
+    alerting = Alerting(installation)
     warn = {"latency": duration(WARN_LATENCY)}
     services = {
-        team: Service(
+        team: MonitoredService(
             installation,
             team,
             host,
@@ -57,80 +61,94 @@ def teams(installation: Installation) -> None:
         for team in TEAMS
     }
 
-    def step(red: State, blue: State, warnings: set[str], outages: set[str]) -> None:
+    def set_states_and_expect(
+        red: State, blue: State, warnings: set[str], outages: set[str]
+    ) -> None:
         for team, state in zip(TEAMS, (red, blue)):
-            services[team].answer(state)
-        wanted = {(service, team, False) for service in SERVICES for team in warnings}
-        wanted |= {(service, team, True) for service in SERVICES for team in outages}
+            services[team].set_state(state)
+        expected = {(service, team, False) for service in SERVICES for team in warnings}
+        expected |= {(service, team, True) for service in SERVICES for team in outages}
 
-        def held() -> set[tuple[str, str, bool]]:
-            return {(one.service, one.team, one.is_critical) for one in alerting.open_alerts()}
+        def open_alerts() -> set[tuple[str, str, bool]]:
+            return {
+                (alert.service, alert.team, alert.is_critical) for alert in alerting.open_alerts()
+            }
 
         try:
-            wait_for("the right alerts", lambda: held() == wanted, SETTLE_DEADLINE)
+            wait_for("the right alerts", lambda: open_alerts() == expected, SETTLE_DEADLINE)
         except Broken:
             raise AssertionError(
-                f"red {red}, blue {blue}: these alerts are wrong: {held() ^ wanted}"
+                f"red {red}, blue {blue}: these alerts are wrong: {open_alerts() ^ expected}"
             ) from None
 
-    step("degraded", "up", {"red"}, set())
-    step("down", "down", {"red"}, {"red", "blue"})
-    step("degraded", "down", {"red"}, {"blue"})
-    step("up", "up", set(), set())
+    set_states_and_expect("degraded", "up", {"red"}, set())
+    set_states_and_expect("down", "down", {"red"}, {"red", "blue"})
+    set_states_and_expect("degraded", "down", {"red"}, {"blue"})
+    set_states_and_expect("up", "up", set(), set())
 
 
-def escalation(installation: Installation) -> None:
-    api, arrived, incidents = installation.api, dict[str, float](), list[str]()
+def check_escalation(installation: Installation) -> None:
+    api = installation.api
+    arrival_times = dict[str, float]()
+    incidents = list[str]()
 
-    async def receive(headers: Mapping[str, str], body: bytes) -> int:
-        arrived.setdefault(headers[PATH].strip("/"), time.time())
+    async def receive_webhook(headers: Mapping[str, str], body: bytes) -> int:
+        arrival_times.setdefault(headers[PATH].strip("/"), time.time())
         incidents.append(json.loads(body)["data"]["incident_id"])
         return 200
 
-    address = installation.servers.listen(next(installation.target_hosts), receive)
-    names = [f"step-{number}" for number in range(len(STEPS) + 1)]
+    address = installation.servers.listen(next(installation.target_hosts), receive_webhook)
+    names = [f"step-{number}" for number in range(len(ESCALATION_DELAYS) + 1)]
     for name in names:
         config = {"url": f"http://{address}/{name}"}
         api.create(
             "channels", {"name": name, "kind": "webhook", "config": config, "default": False}
         )
+
     steps = [
-        {"after": duration(after), "channels": [name]} for after, name in zip(STEPS, names[1:])
+        {"after": duration(after), "channels": [name]}
+        for after, name in zip(ESCALATION_DELAYS, names[1:])
     ]
     api.create("routes", {"name": "all", "channels": names[:1], "escalate": steps})
-    Service(installation, "shop", next(installation.target_hosts), {}).answer("down")
+    MonitoredService(installation, "shop", next(installation.target_hosts), {}).set_state("down")
 
-    wait_for("the first step", lambda: names[1] in arrived, SETTLE_DEADLINE)
+    wait_for("the first step", lambda: names[1] in arrival_times, SETTLE_DEADLINE)
     with installation.control_plane_absent(kill=True):
         pass
-    returned = time.time()
-    wait_for("the third step", lambda: names[3] in arrived, SETTLE_DEADLINE)
+    restarted_at = time.time()
+    wait_for("the third step", lambda: names[3] in arrival_times, SETTLE_DEADLINE)
     api.call("POST", f"incidents/{incidents[0]}/acknowledge")
-    acknowledged = time.time()
-    sleep_until(arrived[names[0]] + STEPS[-1] + STEP_DELAY)
-    for after, name in zip(STEPS[:-1], names[1:]):
-        due = arrived[names[0]] + after
-        print(f"{name} came {arrived[name] - due:.1f} s after its time")
-        assert due - STEP_DELAY < arrived[name] < max(due, returned) + STEP_DELAY, (
-            f"{name} is not in time"
-        )
-    assert arrived.get(names[-1], 0) < acknowledged + 1, "a step came after the acknowledgement"
+
+    acknowledged_at = time.time()
+    sleep_until(arrival_times[names[0]] + ESCALATION_DELAYS[-1] + STEP_TOLERANCE_SECONDS)
+    for after, name in zip(ESCALATION_DELAYS[:-1], names[1:]):
+        due = arrival_times[names[0]] + after
+        print(f"{name} came {arrival_times[name] - due:.1f} s after its time")
+        assert (
+            due - STEP_TOLERANCE_SECONDS
+            < arrival_times[name]
+            < max(due, restarted_at) + STEP_TOLERANCE_SECONDS
+        ), f"{name} is not in time"
+    assert arrival_times.get(names[-1], 0) < acknowledged_at + 1, (
+        "a step came after the acknowledgement"
+    )
     assert len(set(incidents)) == 1, "the steps name different incidents"
 
 
 def main() -> int:
-    plays = {"teams": teams, "escalation": escalation}
+    scenarios = {"teams": check_team_routing, "escalation": check_escalation}
     parser = argparse.ArgumentParser(
         prog="python3 -m harness.features.on_call", description=__doc__
     )
     parser.add_argument(
-        "programs", type=Path, help="the folder with the control plane and the agent"
+        "programs", type=Path, help="the directory that contains the control plane and the agent"
     )
-    parser.add_argument("play", choices=plays)
+    parser.add_argument("play", choices=scenarios)
+
     options = parser.parse_args()
     with new_installation(options.programs) as installation:
         installation.connect_agents(REGIONS)
-        plays[options.play](installation)
+        scenarios[options.play](installation)
     return 0
 
 

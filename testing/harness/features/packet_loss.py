@@ -1,6 +1,6 @@
-"""An agent checks 200 DNS and NTP monitors, at default settings, over a link that loses 5% of packets each way.
+"""Runs 200 default DNS and NTP monitors over a link that loses 5% of packets each way.
 
-The exit code is 1 if a healthy server causes an alert, or if a server that stops responding doesn't.
+Exits with 1 if a healthy server causes an alert, or if an unresponsive server doesn't.
 """
 
 import argparse
@@ -21,13 +21,17 @@ from harness.clock import sleep, wait_for
 from harness.fleet.routers import HOST, Namespace, ip, open_host
 from harness.installation import Installation
 
-MONITORS = 200
-LOSS = 0.05
-AGENT, HEALTHY_SERVER, DYING_SERVER = "10.8.0.2", "10.8.1.1", "10.8.2.1"
-ALERT_DEADLINE = 240
+MONITOR_COUNT = 200
+LOSS_RATE = 0.05
+AGENT_IP = "10.8.0.2"
+HEALTHY_SERVER = "10.8.1.1"
+DYING_SERVER = "10.8.2.1"
+ALERT_TIMEOUT_SECONDS = 240
 MAX_PACKET_BYTES = 65_535
 NTP_EPOCH_OFFSET = 2_208_988_800
-TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
+TUNSETIFF = 0x400454CA
+IFF_TUN = 0x1
+IFF_NO_PI = 0x1000
 
 
 def open_tun(name: str) -> int:
@@ -40,16 +44,17 @@ def forward_with_loss(source: int, destination: int) -> None:
     # The device disappears with its namespace.
     with suppress(OSError):
         while packet := os.read(source, MAX_PACKET_BYTES):
-            if random.random() >= LOSS:
+            if random.random() >= LOSS_RATE:
                 os.write(destination, packet)
 
 
 def connect_lossy_link(namespace: Namespace) -> None:
     """Uses a pair of TUN devices, because not every kernel has netem."""
-    near, far = open_tun("near"), open_tun("far")
-    ip(f"link set far netns {namespace.pid}", "link set near up", f"route add {AGENT} dev near")
-    ip(f"address add {AGENT}/16 dev far", "link set far up", prefix=namespace.prefix)
-    for ends in (near, far), (far, near):
+    host_device = open_tun("near")
+    agent_device = open_tun("far")
+    ip(f"link set far netns {namespace.pid}", "link set near up", f"route add {AGENT_IP} dev near")
+    ip(f"address add {AGENT_IP}/16 dev far", "link set far up", prefix=namespace.prefix)
+    for ends in (host_device, agent_device), (agent_device, host_device):
         Thread(target=forward_with_loss, args=ends, daemon=True).start()
 
 
@@ -66,12 +71,12 @@ def ntp_response(query: bytes) -> bytes:
 
 def start_server(host: str) -> Event:
     """Serves DNS and NTP. After the returned event is set, queries are silently ignored."""
-    dead = Event()
+    stop_responding = Event()
 
     def serve(server: socket.socket, respond: Callable[[bytes], bytes]) -> None:
         while True:
             query, client = server.recvfrom(MAX_PACKET_BYTES)
-            if not dead.is_set():
+            if not stop_responding.is_set():
                 server.sendto(respond(query), client)
 
     ip(f"address add {host}/32 dev lo")
@@ -79,10 +84,10 @@ def start_server(host: str) -> Event:
         server = socket.socket(type=socket.SOCK_DGRAM)
         server.bind((host, port))
         Thread(target=serve, args=(server, respond), daemon=True).start()
-    return dead
+    return stop_responding
 
 
-def monitor_pair(name: str, host: str) -> list[dict[str, object]]:
+def dns_and_ntp_monitors(name: str, host: str) -> list[dict[str, object]]:
     return [
         {
             "kind": "Monitor",
@@ -96,12 +101,14 @@ def monitor_pair(name: str, host: str) -> list[dict[str, object]]:
 
 
 def run(installation: Installation, minutes: int) -> None:
-    api, notifications = installation.api, installation.notifications
+    api = installation.api
+    notifications = installation.notifications
     start_server(HEALTHY_SERVER)
-    dead = start_server(DYING_SERVER)
-    resources = monitor_pair("dying", DYING_SERVER)
-    for number in range(1, MONITORS // 2):
-        resources += monitor_pair(str(number), HEALTHY_SERVER)
+    stop_responding = start_server(DYING_SERVER)
+    resources = dns_and_ntp_monitors("dying", DYING_SERVER)
+    for number in range(1, MONITOR_COUNT // 2):
+        resources += dns_and_ntp_monitors(str(number), HEALTHY_SERVER)
+
     api.call("POST", "apply", {"source": "packet-loss", "resources": resources})
     sleep(60 * minutes)
 
@@ -117,15 +124,15 @@ def run(installation: Installation, minutes: int) -> None:
         f"{len(results)} checks, {retransmitted} retransmitted, {failed} failed, {len(notifications)} notifications"
     )
     assert not notifications, "a healthy server caused an alert"
-    assert len(results) >= MONITORS * (minutes - 1), "checks are missing"
-    assert retransmitted > len(results) * LOSS, "too few retransmissions were recorded"
+    assert len(results) >= MONITOR_COUNT * (minutes - 1), "checks are missing"
+    assert retransmitted > len(results) * LOSS_RATE, "too few retransmissions were recorded"
 
-    dead.set()
+    stop_responding.set()
     stopped_at = time.monotonic()
     wait_for(
         "both alerts",
         lambda: all(f"{kind}-dying" in str(notifications.copy()) for kind in ("dns", "ntp")),
-        ALERT_DEADLINE,
+        ALERT_TIMEOUT_SECONDS,
     )
     print(f"both monitors of the dead server alerted within {time.monotonic() - stopped_at:.0f} s")
 
@@ -138,6 +145,7 @@ def main() -> int:
         "programs", type=Path, help="the directory with the control plane and agent binaries"
     )
     parser.add_argument("--minutes", type=int, default=10)
+
     options = parser.parse_args()
 
     open_host()

@@ -1,6 +1,6 @@
-"""One agent checks 200 monitors behind a real OAuth 2 provider, whose tokens live a minute.
+"""Runs 200 monitors against a real OAuth 2 provider whose tokens expire after a minute.
 
-The exit code is 1 if a check fails or is missing, or if the agent asks for more than two tokens in a minute.
+Exits with 1 if a check fails or is missing, or if the agent requests over two tokens per minute.
 """
 
 import argparse
@@ -13,23 +13,29 @@ from harness.clock import sleep, wait_for
 from harness.installation import Installation, new_installation
 from harness.limits import START_DEADLINE
 
-MONITORS = 200
-INTERVAL = 10
-# These characters must be encoded in the header.
-SECRET = "made up: 100% + more"
+MONITOR_COUNT = 200
+CHECK_INTERVAL_SECONDS = 10
+# Contains characters that must be URL-encoded in the Authorization header.
+CLIENT_SECRET = "made up: 100% + more"
 
 
-def play(installation: Installation, provider: Api, minutes: int) -> None:
-    api, origin = installation.api, f"http://{provider.address}"
+def run_scenario(installation: Installation, provider: Api, minutes: int) -> None:
+    api = installation.api
+    origin = f"http://{provider.address}"
     client = {
         "token_url": f"{origin}/token",
         "client_id": "monitor",
-        "client_secret": SECRET,
+        "client_secret": CLIENT_SECRET,
         "scopes": ["orders.read"],
     }
-    shared = {"kind": "Monitor", "interval": f"{INTERVAL}s", "http": {"auth": {"oauth2": client}}}
+    common_fields = {
+        "kind": "Monitor",
+        "interval": f"{CHECK_INTERVAL_SECONDS}s",
+        "http": {"auth": {"oauth2": client}},
+    }
     resources = [
-        {**shared, "name": f"order-{n}", "target": f"{origin}/orders/{n}"} for n in range(MONITORS)
+        {**common_fields, "name": f"order-{index}", "target": f"{origin}/orders/{index}"}
+        for index in range(MONITOR_COUNT)
     ]
     api.call("POST", "apply", {"source": "orders", "resources": resources})
     sleep(60 * minutes)
@@ -37,18 +43,22 @@ def play(installation: Installation, provider: Api, minutes: int) -> None:
     api.log_in()
     results = [
         result
-        for one in api.items("monitors")
-        for result in api.items(f"monitors/{one['id']}/results")
+        for monitor in api.items("monitors")
+        for result in api.items(f"monitors/{monitor['id']}/results")
     ]
     failed = [result["message"] for result in results if result["outcome"] != "ok"]
     log = provider.call("GET", "/log")
-    times = log["token_requests"]
-    most = max(sum(start <= time < start + 60 for time in times) for start in times)
+    request_times = log["token_requests"]
+    peak_per_minute = max(
+        sum(start <= time < start + 60 for time in request_times) for start in request_times
+    )
     print(f"{len(results)} checks, {len(failed)} failed; the API refused {log['refused']} requests")
-    print(f"{len(times)} token requests, at most {most} in a minute")
+    print(f"{len(request_times)} token requests, at most {peak_per_minute} in a minute")
     assert not failed, failed[:5]
-    assert len(results) >= MONITORS * (60 * minutes // INTERVAL - 2), "checks are missing"
-    assert most <= 2, "too many token requests"
+    assert len(results) >= MONITOR_COUNT * (60 * minutes // CHECK_INTERVAL_SECONDS - 2), (
+        "checks are missing"
+    )
+    assert peak_per_minute <= 2, "too many token requests"
 
 
 def main() -> int:
@@ -56,18 +66,20 @@ def main() -> int:
         prog="python3 -m harness.features.provider", description=__doc__
     )
     parser.add_argument(
-        "programs", type=Path, help="the folder with the control plane and the agent"
+        "programs", type=Path, help="the directory that contains the control plane and the agent"
     )
     parser.add_argument("--minutes", type=int, default=10)
+
     options = parser.parse_args()
     with new_installation(options.programs) as installation:
         provider = Api(free_address(next(installation.target_hosts)))
         installation.spawn(
-            ["node", Path(__file__).with_suffix(".mjs"), provider.address, SECRET], "provider.log"
+            ["node", Path(__file__).with_suffix(".mjs"), provider.address, CLIENT_SECRET],
+            "provider.log",
         )
         wait_for("the provider", lambda: provider.accepts("/log"), START_DEADLINE)
         installation.connect_agent("east")
-        play(installation, provider, options.minutes)
+        run_scenario(installation, provider, options.minutes)
     return 0
 
 

@@ -1,7 +1,11 @@
-"""Named secrets change under 50 monitors each: in a real Vault, in moto, and through the API.
+"""Rotates secrets in Vault, in moto and through the API, while 50 monitors use each secret.
 
-The exit code is 1 if a check fails or is missing, if a change through the API takes more than 10 s, if a sealed Vault
-gives other notifications than one warning and one all-clear, or if a path outside `[secrets] allow` is accepted.
+Exits with 1 if:
+
+- a check fails or is missing
+- a change through the API takes more than 10 s to reach the monitors
+- sealing Vault doesn't cause exactly one warning and one recovery notification
+- a path outside `[secrets] allow` is accepted
 """
 
 import argparse
@@ -19,17 +23,17 @@ from harness.limits import SETTLE_DEADLINE
 from .secret_target import SecretTarget
 from .vault_and_moto import Moto, Vault
 
-REFRESH = 2
-CHANGE_DEADLINE = 10
-# Long enough for a second notification, which takes five refreshes and the wait for a group.
-REPEAT_WAIT = 10 * REFRESH
+REFRESH_SECONDS = 2
+MAX_ROTATION_SECONDS = 10
+# Long enough to catch a duplicate notification, which takes five refreshes plus the group wait.
+DUPLICATE_WAIT_SECONDS = 10 * REFRESH_SECONDS
 SETTINGS = {
     "secrets.allow": ["vault:secret/data/monitoring/", "aws:monitoring/"],
-    "secrets.refresh": f"{REFRESH}s",
+    "secrets.refresh": f"{REFRESH_SECONDS}s",
 }
 
 
-def refuse_other_paths(installation: Installation, sources: list[str]) -> None:
+def check_sources_rejected(installation: Installation, sources: list[str]) -> None:
     for source in sources:
         secret = {"name": "other", "hosts": ["shop.example"], "source": source}
         status, text = installation.api.exchange("POST", "/api/v1/secrets", secret)
@@ -38,7 +42,8 @@ def refuse_other_paths(installation: Installation, sources: list[str]) -> None:
 
 
 def rotate_in_manager(installation: Installation, name: str, manager: Vault | Moto) -> None:
-    target, path = SecretTarget(installation, name), f"monitoring/{name}"
+    target = SecretTarget(installation, name)
+    path = f"monitoring/{name}"
     target.start_monitors({"source": manager.write(path, target.old_value)})
     delay = target.rotate(lambda value: manager.write(path, value))
     print(
@@ -55,32 +60,36 @@ def rotate_through_api(installation: Installation, name: str) -> None:
     print(
         f"{name}: the last monitor sent the new value after {delay:.1f} s; {target.stop_monitors()}"
     )
-    assert delay <= CHANGE_DEADLINE, "the change took too long"
+    assert delay <= MAX_ROTATION_SECONDS, "the change took too long"
 
 
 def time_notification(
-    installation: Installation, cause: Callable[[], None], expected: str
+    installation: Installation, trigger: Callable[[], None], expected: str
 ) -> float:
-    """Returns the time from `cause` to its notification, which must be the only one."""
-    start, earlier = time.time(), len(installation.notifications)
-    cause()
-    wait_for(expected, lambda: len(installation.notifications) > earlier, SETTLE_DEADLINE)
-    sleep(REPEAT_WAIT)
-    arrived = list(installation.notifications.values())[earlier:]
+    """Calls `trigger`, and returns the seconds until its single notification arrives."""
+    start = time.time()
+    count_before = len(installation.notifications)
+    trigger()
+    wait_for(expected, lambda: len(installation.notifications) > count_before, SETTLE_DEADLINE)
+    sleep(DUPLICATE_WAIT_SECONDS)
+
+    arrived = list(installation.notifications.values())[count_before:]
     [incident] = installation.api.items("incidents", subject="secret")
-    assert [(one.type, one.incident) for one in arrived] == [(expected, incident["id"])], arrived
+    assert [(notification.type, notification.incident) for notification in arrived] == [
+        (expected, incident["id"])
+    ], arrived
     assert incident["severity"] == "warning", incident
     print(f"{expected}: {arrived[0].summary}")
     return arrived[0].arrived_at - start
 
 
-def seal_vault(installation: Installation, vault: Vault) -> None:
+def check_sealed_vault(installation: Installation, vault: Vault) -> None:
     target = SecretTarget(installation, "sealed")
     target.start_monitors({"source": vault.write("monitoring/sealed", target.old_value)})
-    warning = time_notification(installation, vault.seal, "incident.opened")
-    all_clear = time_notification(installation, vault.unseal, "incident.resolved")
+    warning_delay = time_notification(installation, vault.seal, "incident.opened")
+    recovery_delay = time_notification(installation, vault.unseal, "incident.resolved")
     print(
-        f"sealed: a warning after {warning:.1f} s, an all-clear after {all_clear:.1f} s; {target.stop_monitors()}"
+        f"sealed: a warning after {warning_delay:.1f} s, a recovery after {recovery_delay:.1f} s; {target.stop_monitors()}"
     )
 
 
@@ -89,24 +98,25 @@ def main() -> int:
         prog="python3 -m harness.features.secret_rotation", description=__doc__
     )
     parser.add_argument(
-        "programs", type=Path, help="the folder with the control plane and the agent"
+        "programs", type=Path, help="the directory that contains the control plane and the agent"
     )
     parser.add_argument(
-        "--released", type=Path, help="the folder with a released agent, which is tested too"
+        "--released",
+        type=Path,
+        help="the directory that contains a released agent, which is tested too",
     )
+
     options = parser.parse_args()
     with ExitStack() as stack:
-        folder = Path(
+        directory = Path(
             stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-secrets-"))
         )
-        vault, moto = (
-            stack.enter_context(closing(Vault(folder))),
-            stack.enter_context(closing(Moto(folder))),
-        )
+        vault = stack.enter_context(closing(Vault(directory)))
+        moto = stack.enter_context(closing(Moto(directory)))
         vault.wait_until_ready()
         moto.wait_until_ready()
 
-        database = folder / "named-by-vault.db"
+        database = directory / "named-by-vault.db"
         database_source = vault.write("control-plane", f"sqlite://{database}")
         settings = {
             **SHORT_WAITS,
@@ -116,23 +126,24 @@ def main() -> int:
             "database.url": "{{" + database_source + "}}",
         }
         installation = stack.enter_context(
-            closing(Installation(options.programs, folder, settings))
+            closing(Installation(options.programs, directory, settings))
         )
         installation.open()
         assert database.exists(), "the control plane uses another database"
         print("the control plane has started with database.url from Vault")
 
-        outside = [
+        disallowed_sources = [
             database_source,
             vault.write("monitoring-other", "made-up"),
             moto.write("billing/key", "made-up"),
         ]
-        refuse_other_paths(installation, outside)
+        check_sources_rejected(installation, disallowed_sources)
         installation.connect_agent("east")
         rotate_in_manager(installation, "vault", vault)
         rotate_in_manager(installation, "moto", moto)
         rotate_through_api(installation, "api")
-        seal_vault(installation, vault)
+        check_sealed_vault(installation, vault)
+
         if options.released:
             installation.revoke(installation.agents["east"])
             installation.agents.pop("east").stop(kill=True)

@@ -1,4 +1,4 @@
-"""A target that demands a named secret, with the monitors that send it. Its own log judges the checks."""
+"""A target that requires a secret and logs each request, and the monitors that check it."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -10,16 +10,16 @@ from harness.http_servers import PATH
 from harness.installation import Installation
 from harness.limits import START_DEADLINE
 
-MONITORS = 50
-INTERVAL = 2
-# How long the target takes both values.
-OVERLAP = 15
-# A new value gives a monitor a new revision, which moves its next check by less than an interval.
-LONGEST_GAP = 2.25 * INTERVAL
+MONITOR_COUNT = 50
+CHECK_INTERVAL_SECONDS = 2
+# How long the target accepts both the old and the new secret.
+OVERLAP_SECONDS = 15
+# Rotation creates a new monitor revision, which can delay the next check by up to an interval.
+MAX_CHECK_GAP_SECONDS = 2.25 * CHECK_INTERVAL_SECONDS
 
 
 @dataclass(frozen=True)
-class Check:
+class ReceivedCheck:
     at: float
     value: str
     is_accepted: bool
@@ -27,17 +27,19 @@ class Check:
 
 class SecretTarget:
     def __init__(self, installation: Installation, name: str) -> None:
-        self.api, self.name = installation.api, name
-        self.old_value, self.new_value = f"made-up-old-{name}", f"made-up-new-{name}"
-        self.accepted = {self.old_value}
-        self.checks: dict[str, list[Check]] = {}
+        self.api = installation.api
+        self.name = name
+        self.old_value = f"made-up-old-{name}"
+        self.new_value = f"made-up-new-{name}"
+        self.accepted_values = {self.old_value}
+        self.checks: dict[str, list[ReceivedCheck]] = {}
         self.origin = (
             f"http://{installation.servers.listen(next(installation.target_hosts), self.handle)}"
         )
 
     async def handle(self, headers: Mapping[str, str], _body: bytes) -> int:
         value = headers.get("authorization", "").removeprefix("Bearer ")
-        check = Check(time.time(), value, value in self.accepted)
+        check = ReceivedCheck(time.time(), value, value in self.accepted_values)
         self.checks.setdefault(headers[PATH], []).append(check)
         return 200 if check.is_accepted else 401
 
@@ -45,28 +47,31 @@ class SecretTarget:
         self.api.log_in()
         self.api.create("secrets", {"name": self.name, "hosts": [self.origin], **value_or_source})
         auth = {"bearer": "{{secret." + self.name + "}}"}
-        shared = {
+        common_fields = {
             "kind": "Monitor",
-            "interval": f"{INTERVAL}s",
-            "timeout": f"{INTERVAL}s",
+            "interval": f"{CHECK_INTERVAL_SECONDS}s",
+            "timeout": f"{CHECK_INTERVAL_SECONDS}s",
             "http": {"auth": auth},
         }
         resources = [
-            {**shared, "name": f"{self.name}-{n}", "target": f"{self.origin}/{n}"}
-            for n in range(MONITORS)
+            {**common_fields, "name": f"{self.name}-{index}", "target": f"{self.origin}/{index}"}
+            for index in range(MONITOR_COUNT)
         ]
         self.api.call("POST", "apply", {"source": self.name, "resources": resources})
-        wait_for("a check of each monitor", lambda: len(self.checks) == MONITORS, START_DEADLINE)
-        sleep(2 * INTERVAL)
+        wait_for(
+            "a check of each monitor", lambda: len(self.checks) == MONITOR_COUNT, START_DEADLINE
+        )
+        sleep(2 * CHECK_INTERVAL_SECONDS)
 
     def rotate(self, write: Callable[[str], object]) -> float:
         """Returns the time from the call of `write` until the last monitor sends the new value."""
-        self.accepted = {self.old_value, self.new_value}
+        self.accepted_values = {self.old_value, self.new_value}
         start = time.time()
         write(self.new_value)
-        sleep_until(start + OVERLAP)
-        self.accepted = {self.new_value}
-        sleep(3 * INTERVAL)
+        sleep_until(start + OVERLAP_SECONDS)
+
+        self.accepted_values = {self.new_value}
+        sleep(3 * CHECK_INTERVAL_SECONDS)
         times = [
             [check.at for check in checks if check.value == self.new_value]
             for checks in self.checks.values()
@@ -75,29 +80,32 @@ class SecretTarget:
         return max(map(min, times)) - start
 
     def stop_monitors(self) -> str:
-        """Deletes the monitors, and fails if a check failed or is missing. Returns the figures."""
-        end, logs = time.time(), [list(checks) for checks in self.checks.values()]
-        monitors = [f"monitors/{one['id']}" for one in self.api.items("monitors")]
+        """Deletes the monitors, and fails if a check failed or is missing. Returns a summary."""
+        end = time.time()
+        logs = [list(checks) for checks in self.checks.values()]
+        monitors = [f"monitors/{monitor['id']}" for monitor in self.api.items("monitors")]
         results = [
             result for monitor in monitors for result in self.api.items(f"{monitor}/results")
         ]
         for monitor in monitors:
             self.api.call("DELETE", monitor)
+
         failed = [result["message"] for result in results if result["outcome"] != "ok"]
-        refused = sum(not check.is_accepted for log in logs for check in log)
-        gap = max(
+        rejected = sum(not check.is_accepted for log in logs for check in log)
+        longest_gap = max(
             later - earlier
             for log in logs
-            for earlier, later in pairwise([*(one.at for one in log), end])
+            for earlier, later in pairwise([*(check.at for check in log), end])
         )
         requests = sum(map(len, logs))
-        figures = (
-            f"{len(results)} results, {len(failed)} failed; {requests} requests, {refused} refused"
+        summary = (
+            f"{len(results)} results, {len(failed)} failed; {requests} requests, {rejected} refused"
         )
-        figures += f"; at most {gap:.1f} s between two checks"
-        assert not failed and not refused, (figures, failed[:5])
+        summary += f"; at most {longest_gap:.1f} s between two checks"
+        assert not failed and not rejected, (summary, failed[:5])
+
         # The latest results may still be on their way.
-        assert gap <= LONGEST_GAP and len(results) >= requests - 2 * MONITORS, (
-            f"checks are missing: {figures}"
-        )
-        return figures
+        assert (
+            longest_gap <= MAX_CHECK_GAP_SECONDS and len(results) >= requests - 2 * MONITOR_COUNT
+        ), f"checks are missing: {summary}"
+        return summary

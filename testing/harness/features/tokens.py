@@ -1,4 +1,4 @@
-"""Monitors of several hosts share a token server, which fails and returns. The exit code is 1 for a wrong alert."""
+"""Checks that an outage of a shared OAuth token server causes one grouped alert."""
 
 import argparse
 import json
@@ -12,17 +12,17 @@ from harness.clock import wait_for
 from harness.installation import Installation, new_installation
 from harness.limits import REGIONS, SETTLE_DEADLINE
 from harness.timeline.log import MonitorLog
-from harness.timeline.target import target
+from harness.timeline.target import target_handler
 
-# The monitors lose their data one after the other.
+# Different intervals make the monitors become `unknown` at different times.
 INTERVALS = ("1s", "2s", "5s", "9s")
-IS_BROKEN = threading.Event()
+TOKEN_SERVER_DOWN = threading.Event()
 
 
 class TokenServer(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["content-length"]))
-        self.send_response(503 if IS_BROKEN.is_set() else 200)
+        self.send_response(503 if TOKEN_SERVER_DOWN.is_set() else 200)
         self.end_headers()
         self.wfile.write(json.dumps({"access_token": "a-token", "expires_in": 4}).encode())
 
@@ -30,62 +30,78 @@ class TokenServer(BaseHTTPRequestHandler):
         pass
 
 
-def play(installation: Installation) -> None:
-    api, host = installation.api, next(installation.target_hosts)
+def run_scenario(installation: Installation) -> None:
+    api = installation.api
+    host = next(installation.target_hosts)
     alerting = Alerting(installation)
     server = ThreadingHTTPServer((host, 0), TokenServer)
     threading.Thread(target=server.serve_forever, daemon=True).start()
+
     address = f"{host}:{server.server_port}"
     client = {"token_url": f"http://{address}/", "client_id": "monitor", "client_secret": "made up"}
     for interval in INTERVALS:
-        url = f"http://{installation.servers.listen(next(installation.target_hosts), target(MonitorLog()))}/"
-        shared = {"http": {"auth": {"oauth2": client}}, "notify": ["hook", *channels_of("red")]}
+        url = f"http://{installation.servers.listen(next(installation.target_hosts), target_handler(MonitorLog()))}/"
+        common_fields = {
+            "http": {"auth": {"oauth2": client}},
+            "notify": ["hook", *channels_of("red")],
+        }
         api.create(
-            "monitors", {"name": f"api-{interval}", "target": url, "interval": interval, **shared}
+            "monitors",
+            {"name": f"api-{interval}", "target": url, "interval": interval, **common_fields},
         )
 
-    def all_are(verdict: str) -> bool:
-        return all(one["state"]["verdict"] == verdict for one in api.items("monitors"))
+    def all_verdicts_are(verdict: str) -> bool:
+        return all(monitor["state"]["verdict"] == verdict for monitor in api.items("monitors"))
 
-    def all_are_notified() -> bool:
+    def all_incidents_grouped() -> bool:
         incidents = api.items("incidents")
-        return len(incidents) == len(INTERVALS) and all(one.get("group") for one in incidents)
+        return len(incidents) == len(INTERVALS) and all(
+            incident.get("group") for incident in incidents
+        )
 
-    wait_for("the first checks", lambda: all_are("up"), SETTLE_DEADLINE)
-    IS_BROKEN.set()
+    wait_for("the first checks", lambda: all_verdicts_are("up"), SETTLE_DEADLINE)
+    TOKEN_SERVER_DOWN.set()
     wait_for(
         "the alerts",
-        lambda: all_are_notified() and len(alerting.alerts) >= len(SERVICES),
+        lambda: all_incidents_grouped() and len(alerting.alerts) >= len(SERVICES),
         SETTLE_DEADLINE,
     )
-    assert all_are("unknown"), "a monitor without a token has a verdict"
-    IS_BROKEN.clear()
+    assert all_verdicts_are("unknown"), "a monitor without a token has a verdict"
+    TOKEN_SERVER_DOWN.clear()
     wait_for(
         "the end of the alerts",
-        lambda: all_are("up") and not alerting.open_alerts(),
+        lambda: all_verdicts_are("up") and not alerting.open_alerts(),
         SETTLE_DEADLINE,
     )
+
     notifications = list(installation.notifications.values())
-    print(*(f"{one.type}: {one.summary}" for one in notifications), sep="\n")
-    held = [(one.service, one.is_critical) for one in alerting.alerts]
-    # Alertmanager gets an alert for each monitor, and groups them itself.
-    counts = [held.count((service, True)) for service in ("pagerduty", "opsgenie")]
-    assert counts == [1, 1] and set(held) == {(service, True) for service in SERVICES}, (
-        f"the alerts are {held}"
+    print(
+        *(f"{notification.type}: {notification.summary}" for notification in notifications),
+        sep="\n",
     )
-    opened = [one.summary for one in notifications if one.type == "incident.opened"]
+    received_alerts = [(alert.service, alert.is_critical) for alert in alerting.alerts]
+    # Alertmanager gets an alert for each monitor, and groups them itself.
+    counts = [received_alerts.count((service, True)) for service in ("pagerduty", "opsgenie")]
+    assert counts == [1, 1] and set(received_alerts) == {(service, True) for service in SERVICES}, (
+        f"the alerts are {received_alerts}"
+    )
+    opened = [
+        notification.summary
+        for notification in notifications
+        if notification.type == "incident.opened"
+    ]
     assert len(opened) == 1 and address in opened[0], f"the notifications are {opened}"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m harness.features.tokens", description=__doc__)
     parser.add_argument(
-        "programs", type=Path, help="the folder with the control plane and the agent"
+        "programs", type=Path, help="the directory that contains the control plane and the agent"
     )
-    programs: Path = parser.parse_args().programs
-    with new_installation(programs) as installation:
+    bin_dir: Path = parser.parse_args().programs
+    with new_installation(bin_dir) as installation:
         installation.connect_agents(REGIONS)
-        play(installation)
+        run_scenario(installation)
     return 0
 
 

@@ -21,8 +21,8 @@ AWS_KEY_ID = "MADEUPKEYID"
 AWS_KEY = "made-up-key"
 
 
-class Server:
-    """A process that inherits no credentials: it gets a home and an environment of its own."""
+class IsolatedServer:
+    """A process with its own home directory and environment, so that it inherits no credentials."""
 
     def __init__(self, command: list[str], home: Path, variables: Mapping[str, str]) -> None:
         home.mkdir()
@@ -38,8 +38,8 @@ class Server:
         self.process.wait()
 
 
-class Vault(Server):
-    def __init__(self, folder: Path) -> None:
+class Vault(IsolatedServer):
+    def __init__(self, directory: Path) -> None:
         self.api = Api(free_address("127.0.0.1"))
         self.api.token = VAULT_TOKEN
         options = [
@@ -47,7 +47,7 @@ class Vault(Server):
             f"-dev-root-token-id={VAULT_TOKEN}",
             f"-dev-listen-address={self.api.address}",
         ]
-        super().__init__(["vault", "server", "-dev", *options], folder / "vault", {})
+        super().__init__(["vault", "server", "-dev", *options], directory / "vault", {})
 
     def wait_until_ready(self) -> None:
         wait_for(
@@ -63,12 +63,12 @@ class Vault(Server):
         }
 
     def write(self, path: str, value: str) -> str:
-        """Stores a value, and returns its source."""
+        """Stores a value, and returns the `source` reference for it."""
         self.api.call("POST", f"/v1/secret/data/{path}", {"data": {"value": value}})
         return f"vault:secret/data/{path}#value"
 
     def seal(self) -> None:
-        """A development server loses its data when it ends, but not while it is sealed."""
+        """Simulates an outage. Stopping a dev server instead would lose its data."""
         self.api.call("POST", "/v1/sys/seal")
 
     def unseal(self) -> None:
@@ -78,8 +78,8 @@ class Vault(Server):
         return re.findall(r"Unseal Key: (\S+)\n", self.log.read_text())
 
 
-class Moto(Server):
-    def __init__(self, folder: Path) -> None:
+class Moto(IsolatedServer):
+    def __init__(self, directory: Path) -> None:
         self.api = Api(free_address("127.0.0.1"))
         self.names: set[str] = set()
         host, port = self.api.address.split(":")
@@ -88,7 +88,7 @@ class Moto(Server):
             "AWS_SECRET_ACCESS_KEY": AWS_KEY,
             "AWS_EC2_METADATA_DISABLED": "true",
         }
-        super().__init__(["moto_server", "--host", host, "--port", port], folder / "moto", keys)
+        super().__init__(["moto_server", "--host", host, "--port", port], directory / "moto", keys)
 
     def wait_until_ready(self) -> None:
         wait_for("moto", lambda: self.api.accepts("/moto-api/"), START_DEADLINE)
@@ -102,7 +102,7 @@ class Moto(Server):
         }
 
     def write(self, name: str, value: str) -> str:
-        """Stores a value, and returns its source."""
+        """Stores a value, and returns the `source` reference for it."""
         action, field = (
             ("PutSecretValue", "SecretId") if name in self.names else ("CreateSecret", "Name")
         )
@@ -120,8 +120,8 @@ class Moto(Server):
         }
         with closing(HTTPConnection(self.api.address, timeout=REQUEST_DEADLINE)) as connection:
             connection.request("POST", "/", json.dumps(body), headers)
-            answer = connection.getresponse()
-            if answer.status != 200:
+            response = connection.getresponse()
+            if response.status != 200:
                 raise Broken(
-                    f"moto answers {action} with {answer.status}: {answer.read().decode()}"
+                    f"moto answers {action} with {response.status}: {response.read().decode()}"
                 )

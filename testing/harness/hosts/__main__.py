@@ -1,4 +1,7 @@
-"""Follows the README and the manual on fresh hosts, with their very commands: `python3 -m harness.hosts [PART…]`."""
+"""Runs the commands from the README and the manual on fresh hosts.
+
+Usage: `python3 -m harness.hosts [PART…]`
+"""
 
 import os
 import re
@@ -8,122 +11,135 @@ import time
 from harness.api import OWNER, Api
 from harness.clock import Broken, wait_for
 
-from . import first_alert, line
-from .host import DEADLINE, TREE, Host, blocks, make_image, new_host, require, run
+from . import first_alert, install_command
+from .host import (
+    REPO_ROOT,
+    TIMEOUT_SECONDS,
+    Host,
+    documented_commands,
+    ensure_image,
+    new_host,
+    require,
+    run,
+)
 
-# What docs/operations/configure.md promises about an error in the configuration.
-REFUSED_RELOAD = """
+# Reloading an invalid configuration must fail, and leave the service running.
+INVALID_RELOAD_SCRIPT = """
 echo 'not TOML' >>/etc/hyperverge/control-plane.toml
 if systemctl reload hyperverge-control-plane; then exit 1; fi
 curl --fail http://127.0.0.1:4000/ready
 """
-PRINTED = re.compile(r"http://(\S+)/#setup=(\w+)")
+SETUP_URL_PATTERN = re.compile(r"http://(\S+)/#setup=(\w+)")
 
 
-def without_build(commands: str) -> str:
-    """The packages are built already, because a reader's host has Rust and these have not."""
+def strip_build_commands(commands: str) -> str:
+    """Removes the build commands, because the test hosts have no Rust and use prebuilt packages."""
     return re.sub(r"^(make|docker build) .*\n", "", commands, flags=re.MULTILINE)
 
 
 def install(host: Host) -> re.Match[str]:
-    began = time.monotonic()
-    output = host.shell(without_build(blocks("README.md", "## Install it")[0]))
-    printed = PRINTED.search(output)
+    started = time.monotonic()
+    output = host.shell(strip_build_commands(documented_commands("README.md", "## Install it")[0]))
+    setup_url = SETUP_URL_PATTERN.search(output)
     require(
-        f"one command prints an address after {time.monotonic() - began:.0f} s", printed, output
+        f"one command prints an address after {time.monotonic() - started:.0f} s", setup_url, output
     )
-    assert printed
-    return printed
+    assert setup_url
+    return setup_url
 
 
-def register(printed: re.Match[str]) -> Api:
-    api = Api(printed[1])
-    api.call("POST", "auth/register", OWNER | {"setup_code": printed[2]})
+def register(setup_url: re.Match[str]) -> Api:
+    api = Api(setup_url[1])
+    api.call("POST", "auth/register", OWNER | {"setup_code": setup_url[2]})
     api.log_in()
     wait_for(
         "the own agent",
         lambda: any(agent["last_heartbeat_at"] for agent in api.items("agents")),
-        DEADLINE,
+        TIMEOUT_SECONDS,
     )
     return api
 
 
-def quick_start() -> None:
+def check_quick_start() -> None:
     with new_host("first") as host:
         register(install(host))
         host.shell(
             "set -x\n"
             + first_alert.ALLOW_LOOPBACK
-            + first_alert.script(OWNER["email"], OWNER["password"])
-            + REFUSED_RELOAD
+            + first_alert.build_script(OWNER["email"], OWNER["password"])
+            + INVALID_RELOAD_SCRIPT
         )
         print("manual: the quick start leads to the first alert and its resolution", flush=True)
 
 
-def browse(host: Host, printed: re.Match[str]) -> Api:
+def set_up_in_browser(host: Host, setup_url: re.Match[str]) -> Api:
     variables = {
-        "ADDRESS": printed[0],
+        "ADDRESS": setup_url[0],
         "CONTAINER": host.name,
         "GATEWAY": host.gateway,
-        "MODULES": f"{TREE}/control-plane/console",
+        "MODULES": f"{REPO_ROOT}/control-plane/console",
     }
     variables |= {
         "EMAIL": OWNER["email"],
         "PASSWORD": OWNER["password"],
-        "PATH": f"{TREE}/.test/node/bin:{os.environ['PATH']}",
+        "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
     }
-    began = time.monotonic()
+    started = time.monotonic()
     run(
         "env",
         *(f"{name}={value}" for name, value in variables.items()),
         "node",
-        TREE / "testing/scenarios/console/installed.mjs",
+        REPO_ROOT / "testing/scenarios/console/installed.mjs",
     )
     print(
-        f"manual: a browser leads to the first alert in {time.monotonic() - began:.0f} s",
+        f"manual: a browser leads to the first alert in {time.monotonic() - started:.0f} s",
         flush=True,
     )
-    api = Api(printed[1])
+
+    api = Api(setup_url[1])
     api.log_in()
     return api
 
 
-def regions() -> None:
+def check_adding_regions() -> None:
     with new_host("first") as host:
-        api = browse(host, install(host))
-        line.check_deb(api, host)
-        line.check_rpm(api)
+        api = set_up_in_browser(host, install(host))
+        install_command.check_deb(api, host)
+        install_command.check_rpm(api)
 
 
-def parts() -> None:
-    """The three packages start nothing and need no code. The package `hyperverge` leaves such a host alone."""
+def check_individual_packages() -> None:
+    """Installs the individual packages, then checks that adding `hyperverge` changes nothing."""
     with new_host("parts") as host:
         host.shell(
-            without_build(blocks("docs/operations/install.md", "## Each package by itself")[0])
+            strip_build_commands(
+                documented_commands("docs/operations/install.md", "## Each package by itself")[0]
+            )
         )
         output = host.shell(
             "apt-get install --yes ./target/packages/one-host/*.deb; systemctl restart hyperverge-control-plane"
         )
         wait_for(
             "the restart",
-            lambda: host.call("curl --fail http://127.0.0.1:4000/ready")[0] == 0,
-            DEADLINE,
+            lambda: host.try_shell("curl --fail http://127.0.0.1:4000/ready")[0] == 0,
+            TIMEOUT_SECONDS,
         )
-        is_closed = not Api(f"{host.address}:4000").accepts("/ready")
+
+        is_loopback_only = not Api(f"{host.address}:4000").accepts("/ready")
         require(
             "an existing installation stays as it is",
-            "No changes were made" in output and is_closed,
+            "No changes were made" in output and is_loopback_only,
             output,
         )
 
 
-def taken_port() -> None:
-    """A failed start says why, and a second installation prints the address."""
+def check_port_conflict() -> None:
+    """Checks that a failed start reports its cause, and that reinstalling prints the setup URL."""
     with new_host("taken") as host:
         host.shell(
             "systemd-run --unit other python3 -m http.server 4000; curl --retry 9 --retry-connrefused http://127.0.0.1:4000/"
         )
-        command = without_build(blocks("README.md", "## Install it")[0])
+        command = strip_build_commands(documented_commands("README.md", "## Install it")[0])
         output = host.shell(command)
         require(
             "a failed start names its cause",
@@ -132,27 +148,32 @@ def taken_port() -> None:
         )
         host.shell("systemctl stop other")
         output = host.shell(command.replace("install", "install --reinstall"))
-        require("a reinstallation prints the address", PRINTED.search(output), output)
+        require("a reinstallation prints the address", SETUP_URL_PATTERN.search(output), output)
 
 
-def container() -> None:
-    # The guide's names are also those of a real installation, which this would delete.
-    taken = (
+def check_container() -> None:
+    # Cleanup deletes the `hyperverge` container and volume, so don't run if they already exist.
+    existing_names = (
         run("podman", "ps", "--all", "--format", "{{.Names}}").split()
         + run("podman", "volume", "ls", "--quiet").split()
     )
-    require("this host has no container or volume `hyperverge`", "hyperverge" not in taken)
-    run("env", "ENGINE=podman", TREE / "scripts/images")
+    require("this host has no container or volume `hyperverge`", "hyperverge" not in existing_names)
+    run("env", "ENGINE=podman", REPO_ROOT / "scripts/images")
+
     try:
-        typed = without_build(blocks("docs/operations/install.md", "### Without Compose")[0])
-        # The reader watches the log, and this test asks for it below.
-        run("sh", "-ec", typed.replace("docker ", "podman ").replace("logs --follow", "logs"))
-        wait_for("the address", lambda: "#setup=" in run("podman", "logs", "hyperverge"), DEADLINE)
-        printed = PRINTED.search(run("podman", "logs", "hyperverge"))
-        assert printed
+        commands = strip_build_commands(
+            documented_commands("docs/operations/install.md", "### Without Compose")[0]
+        )
+        # `logs --follow` would block, so poll the logs instead.
+        run("sh", "-ec", commands.replace("docker ", "podman ").replace("logs --follow", "logs"))
+        wait_for(
+            "the address", lambda: "#setup=" in run("podman", "logs", "hyperverge"), TIMEOUT_SECONDS
+        )
+        setup_url = SETUP_URL_PATTERN.search(run("podman", "logs", "hyperverge"))
+        assert setup_url
         require(
             "one container has an agent and gives a line",
-            "sha256sum" in line.new_line(register(printed), "second"),
+            "sha256sum" in install_command.create_install_command(register(setup_url), "second"),
         )
         run("podman", "exec", "hyperverge", "hyperverge-agent", "status")
         run("podman", "stop", "hyperverge")
@@ -165,9 +186,15 @@ def container() -> None:
         run("podman", "volume", "rm", "--force", "hyperverge")
 
 
-PARTS = {part.__name__: part for part in (quick_start, regions, parts, taken_port, container)}
+PARTS = {
+    "quick_start": check_quick_start,
+    "regions": check_adding_regions,
+    "parts": check_individual_packages,
+    "taken_port": check_port_conflict,
+    "container": check_container,
+}
 
-make_image()
+ensure_image()
 try:
     for name in sys.argv[1:] or PARTS:
         PARTS[name]()

@@ -1,6 +1,6 @@
-"""Builds a script that follows the quick start, with one local server standing in for the reader's site and for Slack."""
+"""Builds a script from the quick start. A local server stands in for the website and Slack."""
 
-from .host import blocks
+from .host import documented_commands
 
 ALLOW_LOOPBACK = r"""
 sed -i '/^\[egress]/,/^$/ s|^#allow = .*|allow = ["127.0.0.1"]|' /etc/hyperverge/control-plane.toml
@@ -30,13 +30,13 @@ curl --silent --retry 9 --retry-connrefused http://127.0.0.1:8080/
 """
 
 
-def wait_until(command: str) -> str:
-    """The guide promises each result within a minute."""
+def retry_command(command: str) -> str:
+    """Returns a shell command that retries for one minute, the limit that the guide promises."""
     return f"timeout 60 sh -c 'until {command}; do sleep 1; done'\n"
 
 
-def script(email: str, password: str) -> str:
-    login, create_monitor, create_channel, break_check, explain, fix_check = blocks(
+def build_script(email: str, password: str) -> str:
+    login, create_monitor, create_channel, break_check, explain, fix_check = documented_commands(
         "docs/guides/quick-start.md"
     )
     steps = [
@@ -44,12 +44,12 @@ def script(email: str, password: str) -> str:
         f"export HYPERVERGE_PASSWORD='{password}'\n",
         login.replace("you@example.com", email),
         create_monitor.replace("https://your-site.example", "http://127.0.0.1:8080/"),
-        wait_until('hyperverge monitors show website | grep "website is up"'),
+        retry_command('hyperverge monitors show website | grep "website is up"'),
         create_channel.replace("https://hooks.slack.com", "http://127.0.0.1:8080"),
         break_check,
-        wait_until('grep -F "[DOWN] website: unexpected response body" notifications.log'),
+        retry_command('grep -F "[DOWN] website: unexpected response body" notifications.log'),
         explain,
         fix_check,
-        wait_until('grep -F "[RESOLVED]" notifications.log'),
+        retry_command('grep -F "[RESOLVED]" notifications.log'),
     ]
     return "".join(steps)

@@ -8,12 +8,12 @@ from pathlib import Path
 
 from harness.clock import Broken, wait_for
 
-TREE = Path(__file__).resolve().parents[3]
+REPO_ROOT = Path(__file__).resolve().parents[3]
 IMAGE = "localhost/hyperverge-manual"
-ROOT = TREE / "target/manual"
-PACKAGES = TREE / "target/packages"
-# What a cloud's image of Debian has, and rpm.
-SOFTWARE = [
+ROOTFS_DIR = REPO_ROOT / "target/manual"
+PACKAGES_DIR = REPO_ROOT / "target/packages"
+# The packages that a Debian cloud image includes, plus rpm.
+BASE_PACKAGES = [
     "systemd",
     "systemd-sysv",
     "dbus",
@@ -24,29 +24,35 @@ SOFTWARE = [
     "sudo",
     "rpm",
 ]
-DEADLINE = 300
+TIMEOUT_SECONDS = 300
 
 
-def run(*words: object) -> str:
+def run(*command: object) -> str:
     return subprocess.run(
-        [str(word) for word in words], check=True, stdout=subprocess.PIPE, text=True
+        [str(argument) for argument in command], check=True, stdout=subprocess.PIPE, text=True
     ).stdout.strip()
 
 
-def blocks(page: str, heading: str = "") -> list[str]:
-    """The commands that a page has its reader type, from a heading on."""
-    text = (TREE / page).read_text()
+def documented_commands(page: str, heading: str = "") -> list[str]:
+    """Returns the shell code blocks of a Markdown page, starting at `heading`."""
+    text = (REPO_ROOT / page).read_text()
     return re.findall(
         r"^```sh(?: host)?\n(.*?)^```", text[text.index(heading) :], re.DOTALL | re.MULTILINE
     )
 
 
-def make_image() -> None:
+def ensure_image() -> None:
     if subprocess.run(["podman", "image", "exists", IMAGE], check=False).returncode == 0:
         return
-    if not (ROOT / "usr/bin/rpm").exists():
-        run("debootstrap", "--variant=minbase", f"--include={','.join(SOFTWARE)}", "bookworm", ROOT)
-    archive = subprocess.Popen(["tar", "-C", str(ROOT), "-c", "."], stdout=subprocess.PIPE)
+    if not (ROOTFS_DIR / "usr/bin/rpm").exists():
+        run(
+            "debootstrap",
+            "--variant=minbase",
+            f"--include={','.join(BASE_PACKAGES)}",
+            "bookworm",
+            ROOTFS_DIR,
+        )
+    archive = subprocess.Popen(["tar", "-C", str(ROOTFS_DIR), "-c", "."], stdout=subprocess.PIPE)
     subprocess.run(["podman", "import", "--quiet", "-", IMAGE], stdin=archive.stdout, check=True)
 
 
@@ -56,7 +62,7 @@ class Host:
         self.address = run("podman", "inspect", "--format", "{{.NetworkSettings.IPAddress}}", name)
         self.gateway = run("podman", "inspect", "--format", "{{.NetworkSettings.Gateway}}", name)
 
-    def call(self, commands: str, user: str = "root") -> tuple[int, str]:
+    def try_shell(self, commands: str, user: str = "root") -> tuple[int, str]:
         shell = [
             "podman",
             "exec",
@@ -70,30 +76,31 @@ class Host:
             "pipefail",
             "-s",
         ]
-        # In braces, the shell reads all commands before one of them can take the rest as its input.
-        typed = f"{{\n{commands}\n}}\n"
-        done = subprocess.run(
+        # Braces make the shell parse the whole script first, so no command can consume it from
+        # stdin.
+        script = f"{{\n{commands}\n}}\n"
+        result = subprocess.run(
             shell,
-            input=typed,
+            input=script,
             text=True,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            timeout=DEADLINE,
+            timeout=TIMEOUT_SECONDS,
             check=False,
         )
-        return done.returncode, done.stdout.strip()
+        return result.returncode, result.stdout.strip()
 
     def shell(self, commands: str, code: int = 0, user: str = "root") -> str:
-        found, output = self.call(commands, user)
-        if found != code:
-            journal = self.call("journalctl --no-pager --lines=30")[1]
+        exit_code, output = self.try_shell(commands, user)
+        if exit_code != code:
+            journal = self.try_shell("journalctl --no-pager --lines=30")[1]
             raise Broken(
-                f"{self.name}: {commands}\nexits with {found}, not {code}:\n{output}\n{journal}"
+                f"{self.name}: {commands}\nexits with {exit_code}, not {code}:\n{output}\n{journal}"
             )
         return output
 
-    def traces(self) -> str:
-        """What an installation of the agent has left."""
+    def installed_files(self) -> str:
+        """Lists the HyperVerge files on the host."""
         return self.shell(
             "find /etc /usr/bin /usr/lib/systemd /var/lib -name 'hyperverge*' -not -path '/var/lib/apt/*'"
         )
@@ -101,7 +108,7 @@ class Host:
 
 @contextmanager
 def new_host(name: str) -> Iterator[Host]:
-    # Units restrict themselves, which takes rights that a container has not.
+    # systemd's sandboxing options need privileges that a container lacks by default.
     options = [
         "--detach",
         "--replace",
@@ -111,7 +118,7 @@ def new_host(name: str) -> Iterator[Host]:
         "--workdir",
         "/hyperverge",
     ]
-    volume = f"{PACKAGES}:/hyperverge/target/packages:ro"
+    volume = f"{PACKAGES_DIR}:/hyperverge/target/packages:ro"
     run(
         "podman",
         "run",
@@ -125,19 +132,20 @@ def new_host(name: str) -> Iterator[Host]:
         IMAGE,
         "/lib/systemd/systemd",
     )
+
     try:
         host = Host(f"hyperverge-{name}")
         wait_for(
             "systemd",
-            lambda: host.call("systemctl is-system-running")[1] in ("running", "degraded"),
-            DEADLINE,
+            lambda: host.try_shell("systemctl is-system-running")[1] in ("running", "degraded"),
+            TIMEOUT_SECONDS,
         )
         yield host
     finally:
         run("podman", "rm", "--force", "--time", "1", f"hyperverge-{name}")
 
 
-def require(what: str, is_so: object, seen: object = "") -> None:
-    if not is_so:
-        raise Broken(f"not so: {what}\n{seen}")
-    print(f"manual: {what}", flush=True)
+def require(description: str, condition: object, details: object = "") -> None:
+    if not condition:
+        raise Broken(f"expectation failed: {description}\n{details}")
+    print(f"manual: {description}", flush=True)

@@ -1,1 +1,4 @@
-"""Compares checks with the own clients of real servers, and due times with cronsim. Run it by `make campaign NAME=servers`."""
+"""Compares checks with each server's native client, and cron schedules with cronsim.
+
+Run these tests with `make campaign NAME=servers`.
+"""

@@ -1,4 +1,4 @@
-"""Starts servers, and compares each form of a check with the server's own client."""
+"""Starts real servers, and compares each check variant with the server's native client."""
 
 import json
 import os
@@ -15,42 +15,45 @@ from harness.addresses import free_address
 from harness.clock import wait_for
 
 ROOT = Path(__file__).resolve().parents[3]
-EXAMPLES = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"]) / "examples"
-CONDA = ROOT / ".test/tools/conda"
-# MySQL never blocks 127.0.0.1, so the campaign gives its network namespace another address.
+EXAMPLES_DIR = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"]) / "examples"
+CONDA_DIR = ROOT / ".test/tools/conda"
+# MySQL exempts 127.0.0.1 from host blocking, so the tests use another address in their namespace.
 HOST = "10.45.0.1"
-CHECKS = int(os.environ.get("CHECKS", "300"))
-PASSWORD, WRONG = "s3cret-pass", "s3cret-wrong"
-DEADLINE = 120
+CHECKS_PER_VARIANT = int(os.environ.get("CHECKS", "300"))
+PASSWORD = "s3cret-pass"
+WRONG_PASSWORD = "s3cret-wrong"
+TIMEOUT_SECONDS = 120
 
 
 @dataclass
-class Form:
-    """`client` returns whether the server's own client works. `reason` is that of our failure."""
+class CheckVariant:
+    """A monitor configuration, and the equivalent call of the server's native client."""
 
     monitor: dict
-    client: object
+    # A function that returns whether the native client succeeds.
+    reference_client: object
+    # The failure reason that the check must report.
     reason: str | None = None
-    # Our client cannot do what the server's own can.
+    # Whether the check must report `unsupported`, even if the native client succeeds.
     is_unsupported: bool = False
 
 
 def run(*command, **options):
     return subprocess.run(
-        [str(word) for word in command],
+        [str(argument) for argument in command],
         capture_output=True,
         text=True,
         check=False,
-        timeout=DEADLINE,
+        timeout=TIMEOUT_SECONDS,
         **options,
     )
 
 
-def succeeds(*command, **options):
+def success_probe(*command, **options):
     return lambda: run(*command, **options).returncode == 0
 
 
-def listens(port):
+def is_listening(port):
     with suppress(OSError), socket.create_connection((HOST, port), 1):
         return True
 
@@ -61,19 +64,20 @@ def free_port():
 
 class ServerCase(unittest.TestCase):
     def setUp(self):
-        self.folder = Path(
+        self.directory = Path(
             self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-servers-"))
         )
-        self.folder.chmod(0o777)
-        self.certificate, self.key, self.stranger = (
-            self.folder / name for name in ("cert.pem", "key.pem", "other.pem")
+        self.directory.chmod(0o777)
+
+        self.certificate, self.key, self.untrusted_certificate = (
+            self.directory / name for name in ("cert.pem", "key.pem", "other.pem")
         )
         for certificate, key in (
             (self.certificate, self.key),
-            (self.stranger, self.folder / "other.key"),
+            (self.untrusted_certificate, self.directory / "other.key"),
         ):
             names = ("-subj", f"/CN={certificate.stem}", "-addext", f"subjectAltName=IP:{HOST}")
-            self.must(
+            self.run_checked(
                 "openssl",
                 "req",
                 "-x509",
@@ -86,47 +90,53 @@ class ServerCase(unittest.TestCase):
                 key,
                 *names,
             )
-        self.trusted, self.untrusted = (
-            {"ca": file.read_text()} for file in (self.certificate, self.stranger)
+
+        self.trusted_tls, self.untrusted_tls = (
+            {"ca": file.read_text()} for file in (self.certificate, self.untrusted_certificate)
         )
 
-    def must(self, *command, **options):
-        done = run(*command, **options)
-        self.assertEqual(done.returncode, 0, f"{command}: {done.stdout}{done.stderr}")
-        return done.stdout.strip()
+    def run_checked(self, *command, **options):
+        result = run(*command, **options)
+        self.assertEqual(result.returncode, 0, f"{command}: {result.stdout}{result.stderr}")
+        return result.stdout.strip()
 
     def start(self, *command, ready, **options):
-        log = self.folder / f"server-{time.monotonic_ns()}.log"
+        log = self.directory / f"server-{time.monotonic_ns()}.log"
         with log.open("wb") as file:
-            words = [str(word) for word in command]
+            arguments = [str(argument) for argument in command]
             process = subprocess.Popen(
-                words, stdin=subprocess.DEVNULL, stdout=file, stderr=file, **options
+                arguments, stdin=subprocess.DEVNULL, stdout=file, stderr=file, **options
             )
-        self.addCleanup(lambda: (process.terminate(), process.wait(DEADLINE)))
-        wait_for(words[0], lambda: process.poll() is not None or ready(), DEADLINE)
+        self.addCleanup(lambda: (process.terminate(), process.wait(TIMEOUT_SECONDS)))
+        wait_for(arguments[0], lambda: process.poll() is not None or ready(), TIMEOUT_SECONDS)
         self.assertIsNone(process.poll(), log.read_text())
 
-    def compare(self, form, pause=0):
-        """Our check comes first, so that it finds nothing that the server remembers of another client."""
-        line = json.dumps({"name": "server", "timeout": "30s", **form.monitor})
+    def compare_with_client(self, variant, pause=0):
+        """Runs the check first, so that it can't benefit from credentials that the server cached."""
+        monitor_json = json.dumps({"name": "server", "timeout": "30s", **variant.monitor})
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-        with subprocess.Popen([EXAMPLES / "check", f"{HOST}/32"], **pipes) as checker:
-            for number in range(CHECKS):
-                print(line, file=checker.stdin, flush=True)
+        with subprocess.Popen([EXAMPLES_DIR / "check", f"{HOST}/32"], **pipes) as checker:
+            for number in range(CHECKS_PER_VARIANT):
+                print(monitor_json, file=checker.stdin, flush=True)
                 outcome, reason, message = json.loads(checker.stdout.readline())
                 if number == 0:
-                    works = form.client()
-                expected = "unsupported" if form.is_unsupported else "ok" if works else "fail"
-                what = f"check {number} of {form.monitor | {'tls': '…'}}: {message}"
-                self.assertEqual((outcome, reason), (expected, form.reason), what)
+                    client_succeeds = variant.reference_client()
+                expected = (
+                    "unsupported" if variant.is_unsupported else "ok" if client_succeeds else "fail"
+                )
+                context = f"check {number} of {variant.monitor | {'tls': '…'}}: {message}"
+                self.assertEqual((outcome, reason), (expected, variant.reason), context)
                 self.assertNotIn("s3cret", message)
                 time.sleep(pause)
+
         self.assertEqual(
-            form.client(), works, "the server treats its own client differently after the checks"
+            variant.reference_client(),
+            client_succeeds,
+            "the server treats its own client differently after the checks",
         )
 
-    def compare_all(self, server, forms):
-        for form in forms:
+    def compare_variants(self, server, variants):
+        for variant in variants:
             with self.subTest():
-                self.compare(form)
-        print(f"{server}: {len(forms)} forms, {CHECKS} checks each", flush=True)
+                self.compare_with_client(variant)
+        print(f"{server}: {len(variants)} forms, {CHECKS_PER_VARIANT} checks each", flush=True)

@@ -1,4 +1,4 @@
-"""Due times over two years, compared with cronsim, which follows Debian's cron."""
+"""Compares two years of due times with cronsim, which matches Debian's cron."""
 
 import unittest
 from datetime import UTC, datetime
@@ -7,13 +7,13 @@ from zoneinfo import ZoneInfo
 
 from cronsim import CronSim
 
-from .case import EXAMPLES, run
+from .case import EXAMPLES_DIR, run
 
 ZONES = ("Europe/Berlin", "America/New_York", "Australia/Sydney", "Europe/London", "Asia/Kathmandu")
-# Clocks change at midnight, and by half an hour. For lines with `*`, cronsim there skips times that match, and adds
-# one that does not. So it only gives the times on the wall clock.
-ODD_ZONES = ("America/Santiago", "Australia/Lord_Howe")
-LINES = (
+# These zones change their clocks at midnight or by half an hour, where cronsim mishandles wildcard
+# hours and minutes. For those cases, take local times from cronsim and convert them here.
+UNUSUAL_DST_ZONES = ("America/Santiago", "Australia/Lord_Howe")
+CRON_EXPRESSIONS = (
     *(
         "30 2 * * *",
         "0 2 * * *",
@@ -52,48 +52,56 @@ LINES = (
         "0\t4  * *\t*",
     ),
 )
-FROM, UNTIL = datetime(2027, 1, 1, tzinfo=UTC), datetime(2029, 1, 1, tzinfo=UTC)
+PERIOD_START = datetime(2027, 1, 1, tzinfo=UTC)
+PERIOD_END = datetime(2029, 1, 1, tzinfo=UTC)
 
 
-def cronsims(line, zone):
-    start = FROM.astimezone(zone)
-    if zone.key not in ODD_ZONES or not any(field.startswith("*") for field in line.split()[:2]):
+def cronsim_due_times(expression, zone):
+    start = PERIOD_START.astimezone(zone)
+    if zone.key not in UNUSUAL_DST_ZONES or not any(
+        field.startswith("*") for field in expression.split()[:2]
+    ):
         return [
-            int(at.timestamp()) for at in takewhile(lambda at: at <= UNTIL, CronSim(line, start))
+            int(at.timestamp())
+            for at in takewhile(lambda at: at <= PERIOD_END, CronSim(expression, start))
         ]
-    walls = takewhile(
-        lambda wall: wall.replace(tzinfo=zone) <= UNTIL, CronSim(line, start.replace(tzinfo=None))
+
+    local_times = takewhile(
+        lambda local_time: local_time.replace(tzinfo=zone) <= PERIOD_END,
+        CronSim(expression, start.replace(tzinfo=None)),
     )
     times = (
-        (wall, wall.replace(tzinfo=zone, fold=fold).timestamp())
-        for wall in walls
+        (local_time, local_time.replace(tzinfo=zone, fold=fold).timestamp())
+        for local_time in local_times
         for fold in (0, 1)
     )
     return sorted(
         {
             int(at)
-            for wall, at in times
-            if datetime.fromtimestamp(at, zone).replace(tzinfo=None) == wall
+            for local_time, at in times
+            if datetime.fromtimestamp(at, zone).replace(tzinfo=None) == local_time
         }
     )
 
 
 class Cron(unittest.TestCase):
     def test_due_times_equal_those_of_cronsim(self):
-        count, (first, last) = 0, (int(at.timestamp()) for at in (FROM, UNTIL))
-        for line, zone in product(LINES, ZONES + ODD_ZONES):
-            with self.subTest(line=line, zone=zone):
-                theirs = cronsims(line, ZoneInfo(zone))
-                done = run(EXAMPLES / "due_times", line, zone, first, last)
-                ours = [int(word) for word in done.stdout.split()]
+        count = 0
+        (first, last) = (int(at.timestamp()) for at in (PERIOD_START, PERIOD_END))
+        for expression, zone in product(CRON_EXPRESSIONS, ZONES + UNUSUAL_DST_ZONES):
+            with self.subTest(line=expression, zone=zone):
+                expected = cronsim_due_times(expression, ZoneInfo(zone))
+                result = run(EXAMPLES_DIR / "due_times", expression, zone, first, last)
+                actual = [int(timestamp) for timestamp in result.stdout.split()]
                 differences = [
                     datetime.fromtimestamp(at, ZoneInfo(zone)).isoformat()
-                    for at in sorted({*ours} ^ {*theirs})
+                    for at in sorted({*actual} ^ {*expected})
                 ]
-                self.assertEqual(differences[:5], [], done.stderr)
-                self.assertEqual(len(ours), len(theirs))
-                count += len(ours)
+                self.assertEqual(differences[:5], [], result.stderr)
+                self.assertEqual(len(actual), len(expected))
+                count += len(actual)
+
         print(
-            f"cron: {len(LINES)} lines in {len(ZONES + ODD_ZONES)} zones, {count} due times",
+            f"cron: {len(CRON_EXPRESSIONS)} lines in {len(ZONES + UNUSUAL_DST_ZONES)} zones, {count} due times",
             flush=True,
         )

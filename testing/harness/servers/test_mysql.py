@@ -1,33 +1,37 @@
-"""MySQL and MariaDB, with each plugin for passwords."""
+"""Tests MySQL and MariaDB checks with each authentication plugin."""
 
 from itertools import product
 
 from .case import (
-    CONDA,
+    CONDA_DIR,
     HOST,
     PASSWORD,
-    WRONG,
-    Form,
+    WRONG_PASSWORD,
+    CheckVariant,
     ServerCase,
     free_port,
     run,
-    succeeds,
+    success_probe,
 )
 
-SECURITIES = ("none", "starttls")
+SECURITY_MODES = ("none", "starttls")
 
 
 class Mysql(ServerCase):
-    def open(self, server, client, options, plugins):
-        """`plugins` has the words after IDENTIFIED, by name. Each has a user for each security."""
-        self.port, socket = free_port(), self.folder / "socket"
-        usual = [
-            f"--datadir={self.folder}/data",
+    def start_database(self, server, client, options, plugins):
+        """Starts the server, and creates a user for each plugin and security mode.
+
+        `plugins` maps a plugin name to the SQL that follows `IDENTIFIED` in `CREATE USER`.
+        """
+        self.port = free_port()
+        socket = self.directory / "socket"
+        base_options = [
+            f"--datadir={self.directory}/data",
             f"--port={self.port}",
             f"--socket={socket}",
             f"--bind-address={HOST}",
         ]
-        self.as_root = (
+        self.root_sql_command = (
             client,
             "--no-defaults",
             f"--socket={socket}",
@@ -39,18 +43,20 @@ class Mysql(ServerCase):
             server,
             "--no-defaults",
             "--user=root",
-            *usual,
+            *base_options,
             *options,
-            ready=succeeds(*self.as_root, "DO 1"),
+            ready=success_probe(*self.root_sql_command, "DO 1"),
         )
-        self.must(*self.as_root, "CREATE DATABASE shop; CREATE USER bare")
-        for (name, words), security in product(plugins.items(), SECURITIES):
+        self.run_checked(*self.root_sql_command, "CREATE DATABASE shop; CREATE USER bare")
+
+        for (name, auth_clause), security in product(plugins.items(), SECURITY_MODES):
             user = f"{name}_{security}"
-            self.must(
-                *self.as_root,
-                f"CREATE USER {user} IDENTIFIED {words}; GRANT SELECT ON shop.* TO {user}",
+            self.run_checked(
+                *self.root_sql_command,
+                f"CREATE USER {user} IDENTIFIED {auth_clause}; GRANT SELECT ON shop.* TO {user}",
             )
-        self.client = (
+
+        self.client_command = (
             client,
             "--no-defaults",
             f"--host={HOST}",
@@ -59,140 +65,167 @@ class Mysql(ServerCase):
             "DO 1",
         )
 
-    def form(self, flags, login, reason=None, tls=None):
+    def build_variant(self, flags, login, reason=None, tls=None):
         monitor = {"kind": "mysql", "target": f"{HOST}:{self.port}", "login": login}
         if login["security"] != "none":
-            monitor["tls"] = tls or self.trusted
-        names = {"username": "user", "password": "password", "database": "database"}
-        words = [f"--{names[field]}={value}" for field, value in login.items() if field in names]
-        return Form(monitor, succeeds(*self.client, *flags, *words), reason)
-
-    def forms(self, plugins, flags):
-        """`flags` are those of the client without TLS, with it, and with another authority."""
-        forms = []
-        for name, security in product(plugins, SECURITIES):
-            login = {"security": security, "username": f"{name}_{security}", "password": PASSWORD}
-            forms += [
-                self.form(flags[security], login),
-                self.form(flags[security], login | {"password": WRONG}, "mysql_login"),
-                self.form(flags[security], login | {"database": "shop"}),
-            ]
-        forms += [
-            self.form(flags["starttls"], login | {"database": "nowhere"}, "mysql_login"),
-            self.form(flags["none"], {"security": "none", "username": "bare"}),
-            self.form(flags["untrusted"], login, "tls_self_signed", self.untrusted),
+            monitor["tls"] = tls or self.trusted_tls
+        flag_by_field = {"username": "user", "password": "password", "database": "database"}
+        arguments = [
+            f"--{flag_by_field[field]}={value}"
+            for field, value in login.items()
+            if field in flag_by_field
         ]
-        place, works = {"target": f"{HOST}:{self.port}"}, forms[0].client
+        return CheckVariant(
+            monitor, success_probe(*self.client_command, *flags, *arguments), reason
+        )
+
+    def build_variants(self, plugins, flags):
+        """`flags` maps `none`, `starttls` and `untrusted` to the native client's TLS options."""
+        variants = []
+        for name, security in product(plugins, SECURITY_MODES):
+            login = {"security": security, "username": f"{name}_{security}", "password": PASSWORD}
+            variants += [
+                self.build_variant(flags[security], login),
+                self.build_variant(
+                    flags[security], login | {"password": WRONG_PASSWORD}, "mysql_login"
+                ),
+                self.build_variant(flags[security], login | {"database": "shop"}),
+            ]
+
+        variants += [
+            self.build_variant(flags["starttls"], login | {"database": "nowhere"}, "mysql_login"),
+            self.build_variant(flags["none"], {"security": "none", "username": "bare"}),
+            self.build_variant(flags["untrusted"], login, "tls_self_signed", self.untrusted_tls),
+        ]
+        target_field = {"target": f"{HOST}:{self.port}"}
+        client_succeeds = variants[0].reference_client
         return [
-            *forms,
-            Form(place | {"kind": "mysql"}, works),
-            Form(
-                place | {"kind": "mysql", "login": {"security": "starttls"}, "tls": self.trusted},
-                works,
+            *variants,
+            CheckVariant(target_field | {"kind": "mysql"}, client_succeeds),
+            CheckVariant(
+                target_field
+                | {"kind": "mysql", "login": {"security": "starttls"}, "tls": self.trusted_tls},
+                client_succeeds,
             ),
-            Form(place | {"kind": "tls", "tls": self.trusted | {"starttls": "mysql"}}, works),
-            Form(
-                place | {"kind": "tls", "tls": self.untrusted | {"starttls": "mysql"}},
-                forms[-1].client,
+            CheckVariant(
+                target_field | {"kind": "tls", "tls": self.trusted_tls | {"starttls": "mysql"}},
+                client_succeeds,
+            ),
+            CheckVariant(
+                target_field | {"kind": "tls", "tls": self.untrusted_tls | {"starttls": "mysql"}},
+                variants[-1].reference_client,
                 "tls_self_signed",
             ),
         ]
 
-    def compare_and_count(self, forms):
-        self.compare_all(
-            self.must(*self.as_root, "SELECT CONCAT(@@version_comment, ' ', VERSION())"), forms
+    def compare_and_print_version(self, variants):
+        self.compare_variants(
+            self.run_checked(
+                *self.root_sql_command, "SELECT CONCAT(@@version_comment, ' ', VERSION())"
+            ),
+            variants,
         )
 
-    def compare(self, form, pause=0):
-        """A login that succeeds resets the count that blocks a host, so the errors themselves are counted."""
+    def compare_with_client(self, variant, pause=0):
+        """Also asserts that checks cause no handshake errors, which would get the host blocked."""
         query = f"SELECT SUM(COUNT_HANDSHAKE_ERRORS) FROM performance_schema.host_cache WHERE IP = '{HOST}'"
-        own = []
+        client_errors = []
 
-        def counted():
-            before = errors()
-            works = form.client()
-            own.append(errors() - before)
-            return works
+        def run_client_counting_errors():
+            before = handshake_errors()
+            client_succeeds = variant.reference_client()
+            client_errors.append(handshake_errors() - before)
+            return client_succeeds
 
-        def errors():
-            return int(self.must(*self.as_root, query).replace("NULL", "0"))
+        def handshake_errors():
+            return int(self.run_checked(*self.root_sql_command, query).replace("NULL", "0"))
 
-        before = errors()
-        super().compare(Form(form.monitor, counted, form.reason), pause)
+        before = handshake_errors()
+        super().compare_with_client(
+            CheckVariant(variant.monitor, run_client_counting_errors, variant.reason), pause
+        )
         self.assertEqual(
-            errors() - before - sum(own), 0, f"errors that count against the host: {form.monitor}"
+            handshake_errors() - before - sum(client_errors),
+            0,
+            f"errors that count against the host: {variant.monitor}",
         )
 
-    def mysql(self, name, plugins, *options):
-        programs = CONDA / name / "bin"
-        self.must(
-            programs / "mysqld",
+    def check_mysql(self, name, plugins, *options):
+        bin_dir = CONDA_DIR / name / "bin"
+        self.run_checked(
+            bin_dir / "mysqld",
             "--no-defaults",
             "--initialize-insecure",
             "--user=root",
-            f"--datadir={self.folder}/data",
+            f"--datadir={self.directory}/data",
         )
+
         options = [
             "--mysqlx=OFF",
             f"--ssl-cert={self.certificate}",
             f"--ssl-key={self.key}",
             *options,
         ]
-        self.open(
-            programs / "mysqld",
-            programs / "mysql",
+        self.start_database(
+            bin_dir / "mysqld",
+            bin_dir / "mysql",
             options,
-            {it: f"WITH {it} BY '{PASSWORD}'" for it in plugins},
+            {plugin: f"WITH {plugin} BY '{PASSWORD}'" for plugin in plugins},
         )
+
         flags = {
             "none": ["--ssl-mode=DISABLED", "--get-server-public-key"],
             "starttls": ["--ssl-mode=VERIFY_CA", f"--ssl-ca={self.certificate}"],
-            "untrusted": ["--ssl-mode=VERIFY_CA", f"--ssl-ca={self.stranger}"],
+            "untrusted": ["--ssl-mode=VERIFY_CA", f"--ssl-ca={self.untrusted_certificate}"],
         }
-        self.compare_and_count(self.forms(plugins, flags))
+        self.compare_and_print_version(self.build_variants(plugins, flags))
 
-    def mariadb(self, *options):
+    def start_mariadb(self, *options):
         install = (
             "--no-defaults",
             "--auth-root-authentication-method=normal",
             "--skip-test-db",
             "--user=root",
         )
-        self.must("mariadb-install-db", *install, f"--datadir={self.folder}/data")
+        self.run_checked("mariadb-install-db", *install, f"--datadir={self.directory}/data")
+
         plugins = {
             "native": f"BY '{PASSWORD}'",
             "ed25519": f"VIA ed25519 USING PASSWORD('{PASSWORD}')",
         }
-        self.open(
+        self.start_database(
             "mariadbd",
             "mariadb",
             ["--performance-schema", "--plugin-load=auth_ed25519", *options],
             plugins,
         )
+
         verify = ["--ssl-verify-server-cert"]
         flags = {
             "starttls": [*verify, f"--ssl-ca={self.certificate}"],
-            "untrusted": [*verify, f"--ssl-ca={self.stranger}"],
+            "untrusted": [*verify, f"--ssl-ca={self.untrusted_certificate}"],
         }
         return plugins, flags | {"none": ["--skip-ssl"]}
 
     def test_mysql_8(self):
-        self.mysql(
+        self.check_mysql(
             "mysql-8",
             ["caching_sha2_password", "sha256_password", "mysql_native_password"],
             "--mysql-native-password=ON",
         )
 
     def test_mysql_9(self):
-        self.mysql("mysql-9", ["caching_sha2_password", "sha256_password"])
+        self.check_mysql("mysql-9", ["caching_sha2_password", "sha256_password"])
 
     def test_mariadb(self):
-        self.compare_and_count(
-            self.forms(*self.mariadb(f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}"))
+        self.compare_and_print_version(
+            self.build_variants(
+                *self.start_mariadb(f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}")
+            )
         )
 
     def test_server_without_tls_counts_no_error(self):
-        _, flags = self.mariadb()
+        _, flags = self.start_mariadb()
         login = {"security": "starttls", "username": "native_none", "password": PASSWORD}
-        self.assertIn("SSL", run(*self.client, *flags["starttls"]).stderr)
-        self.compare_and_count([self.form(flags["starttls"], login, "starttls")])
+        self.assertIn("SSL", run(*self.client_command, *flags["starttls"]).stderr)
+        self.compare_and_print_version([self.build_variant(flags["starttls"], login, "starttls")])

@@ -1,4 +1,4 @@
-"""PostgreSQL and PgBouncer, with each method for passwords."""
+"""Tests PostgreSQL and PgBouncer checks with each authentication method."""
 
 import os
 import shutil
@@ -6,52 +6,61 @@ from itertools import product
 from pathlib import Path
 
 from .case import (
-    CONDA,
+    CONDA_DIR,
     HOST,
     PASSWORD,
     ROOT,
-    WRONG,
-    Form,
+    WRONG_PASSWORD,
+    CheckVariant,
     ServerCase,
     free_port,
-    listens,
-    succeeds,
+    is_listening,
+    success_probe,
 )
 
-# SASLprep turns the first into `pä2ss`, and forbids the second.
-PASSWORDS = {"unicode": "pä²ss", "forbidden": "pä²ss\ue000"}
-METHODS = {"scram": "scram-sha-256", "unicode": "scram-sha-256", "forbidden": "scram-sha-256"}
-METHODS |= {"md5": "md5", "plain": "password", "trusted": "trust"}
+# SASLprep normalises the first password to `pä2ss`, and rejects the second.
+SPECIAL_PASSWORDS = {"unicode": "pä²ss", "forbidden": "pä²ss\ue000"}
+AUTH_METHOD_BY_USER = {
+    "scram": "scram-sha-256",
+    "unicode": "scram-sha-256",
+    "forbidden": "scram-sha-256",
+}
+AUTH_METHOD_BY_USER |= {"md5": "md5", "plain": "password", "trusted": "trust"}
 
 
 class Postgres(ServerCase):
-    def open(self, programs):
-        """PostgreSQL refuses to run as root."""
-        self.programs, self.port, data = programs, free_port(), self.folder / "data"
+    def start_database(self, bin_dir):
+        """Starts the server as `postgres`, because it refuses to run as root. Returns its version."""
+        self.bin_dir = bin_dir
+        self.port = free_port()
+        data = self.directory / "data"
         shutil.chown(self.key, "postgres")
-        self.must(
-            programs / "initdb",
+        self.run_checked(
+            bin_dir / "initdb",
             "--no-sync",
             "--encoding=UTF8",
             "--locale=C",
             data,
             user="postgres",
-            cwd=self.folder,
+            cwd=self.directory,
         )
-        rules = "".join(f"host all {user} all {method}\n" for user, method in METHODS.items())
+
+        rules = "".join(
+            f"host all {user} all {method}\n" for user, method in AUTH_METHOD_BY_USER.items()
+        )
         (data / "pg_hba.conf").write_text(f"local all all trust\n{rules}")
         settings = {
             "listen_addresses": HOST,
             "port": self.port,
-            "unix_socket_directories": self.folder,
+            "unix_socket_directories": self.directory,
             "fsync": "off",
         }
         settings |= {"ssl": "on", "ssl_cert_file": self.certificate, "ssl_key_file": self.key}
-        sql = (
-            programs / "psql",
+        psql_command = (
+            bin_dir / "psql",
             "-XAt",
             "-h",
-            self.folder,
+            self.directory,
             "-p",
             self.port,
             "-U",
@@ -60,88 +69,115 @@ class Postgres(ServerCase):
         )
         options = [f"--{name}={value}" for name, value in settings.items()]
         self.start(
-            programs / "postgres",
+            bin_dir / "postgres",
             "-D",
             data,
             *options,
             user="postgres",
-            cwd=self.folder,
-            ready=succeeds(*sql, "SELECT 1"),
+            cwd=self.directory,
+            ready=success_probe(*psql_command, "SELECT 1"),
         )
-        for user in METHODS:
-            stored = "md5" if user == "md5" else "scram-sha-256"
-            self.must(
-                *sql,
-                f"SET password_encryption = '{stored}'; CREATE USER {user} PASSWORD '{PASSWORDS.get(user, PASSWORD)}'",
-            )
-        return "PostgreSQL " + self.must(*sql, "SHOW server_version")
 
-    def form(self, port, login, reason=None, authority=None):
+        for user in AUTH_METHOD_BY_USER:
+            encryption = "md5" if user == "md5" else "scram-sha-256"
+            self.run_checked(
+                *psql_command,
+                f"SET password_encryption = '{encryption}'; CREATE USER {user} PASSWORD '{SPECIAL_PASSWORDS.get(user, PASSWORD)}'",
+            )
+        return "PostgreSQL " + self.run_checked(*psql_command, "SHOW server_version")
+
+    def build_variant(self, port, login, reason=None, ca_file=None):
         login = {"database": "postgres"} | login
         monitor = {"kind": "postgres", "target": f"{HOST}:{port}", "login": login}
-        place = f"host={HOST} port={port} user={login['username']} dbname={login['database']} sslmode=disable"
+        conninfo = f"host={HOST} port={port} user={login['username']} dbname={login['database']} sslmode=disable"
         if login["security"] == "starttls":
-            authority = authority or self.certificate
-            monitor["tls"] = {"ca": authority.read_text()}
-            place += f" sslmode=verify-ca sslrootcert={authority}"
+            ca_file = ca_file or self.certificate
+            monitor["tls"] = {"ca": ca_file.read_text()}
+            conninfo += f" sslmode=verify-ca sslrootcert={ca_file}"
+
         environment = os.environ | {"PGPASSWORD": login["password"]}
-        return Form(
+        return CheckVariant(
             monitor,
-            succeeds(self.programs / "psql", "-Xw", place, "-c", "SELECT 1", env=environment),
+            success_probe(
+                self.bin_dir / "psql", "-Xw", conninfo, "-c", "SELECT 1", env=environment
+            ),
             reason,
         )
 
-    def forms(self, port, methods):
-        forms = []
+    def build_variants(self, port, methods):
+        variants = []
         for (user, method), security in product(methods.items(), ("none", "starttls")):
             login = {
                 "security": security,
                 "username": user,
-                "password": PASSWORDS.get(user, PASSWORD),
+                "password": SPECIAL_PASSWORDS.get(user, PASSWORD),
             }
-            refused = None if method == "trust" else "postgres_login"
-            pair = [self.form(port, login), self.form(port, login | {"password": WRONG}, refused)]
-            # A check never sends the password itself without TLS.
+            wrong_password_reason = None if method == "trust" else "postgres_login"
+            pair = [
+                self.build_variant(port, login),
+                self.build_variant(
+                    port, login | {"password": WRONG_PASSWORD}, wrong_password_reason
+                ),
+            ]
+
+            # Checks never send a cleartext password without TLS.
             if (method, security) == ("password", "none"):
                 pair = [
-                    Form(one.monitor, one.client, "unsupported_spec", is_unsupported=True)
-                    for one in pair
+                    CheckVariant(
+                        variant.monitor,
+                        variant.reference_client,
+                        "unsupported_spec",
+                        is_unsupported=True,
+                    )
+                    for variant in pair
                 ]
-            forms += pair
+            variants += pair
+
         return [
-            *forms,
-            self.form(port, login | {"database": "nowhere"}, "postgres_login"),
-            self.form(port, login | {"username": "nobody"}, "postgres_login"),
-            self.form(port, login, "tls_self_signed", self.stranger),
-            Form(
+            *variants,
+            self.build_variant(port, login | {"database": "nowhere"}, "postgres_login"),
+            self.build_variant(port, login | {"username": "nobody"}, "postgres_login"),
+            self.build_variant(port, login, "tls_self_signed", self.untrusted_certificate),
+            CheckVariant(
                 {"kind": "postgres", "target": f"{HOST}:{port}"},
-                succeeds(self.programs / "pg_isready", "-h", HOST, "-p", port),
+                success_probe(self.bin_dir / "pg_isready", "-h", HOST, "-p", port),
             ),
         ]
 
-    def debians(self):
-        return Path(self.must(ROOT / "scripts/with-postgres", "--find"))
+    def system_bin_dir(self):
+        return Path(self.run_checked(ROOT / "scripts/with-postgres", "--find"))
 
     def test_postgres_15(self):
-        self.compare_all(self.open(self.debians()), self.forms(self.port, METHODS))
+        self.compare_variants(
+            self.start_database(self.system_bin_dir()),
+            self.build_variants(self.port, AUTH_METHOD_BY_USER),
+        )
 
     def test_postgres_18(self):
-        self.compare_all(self.open(CONDA / "postgres-18/bin"), self.forms(self.port, METHODS))
+        self.compare_variants(
+            self.start_database(CONDA_DIR / "postgres-18/bin"),
+            self.build_variants(self.port, AUTH_METHOD_BY_USER),
+        )
 
     def test_pgbouncer(self):
-        self.open(self.debians())
-        (self.folder / "users").write_text(f'"scram" "{PASSWORD}"\n')
-        version = self.must("pgbouncer", "--version").splitlines()[0]
+        self.start_database(self.system_bin_dir())
+        (self.directory / "users").write_text(f'"scram" "{PASSWORD}"\n')
+        version = self.run_checked("pgbouncer", "--version").splitlines()[0]
         for method, name in (
             ("md5", "md5"),
             ("scram-sha-256", "scram-sha-256"),
             ("password", "plain"),
         ):
-            port, file = free_port(), self.folder / f"{name}.ini"
+            port = free_port()
+            file = self.directory / f"{name}.ini"
             file.write_text(
                 f"[databases]\npostgres = host={HOST} port={self.port}\n[pgbouncer]\nlisten_addr = {HOST}\nlisten_port = {port}\n"
-                f"unix_socket_dir =\nauth_type = {name}\nauth_file = {self.folder}/users\nclient_tls_sslmode = allow\n"
+                f"unix_socket_dir =\nauth_type = {name}\nauth_file = {self.directory}/users\nclient_tls_sslmode = allow\n"
                 f"client_tls_cert_file = {self.certificate}\nclient_tls_key_file = {self.key}\n"
             )
-            self.start("pgbouncer", file, user="postgres", ready=lambda port=port: listens(port))
-            self.compare_all(f"{version} with {name}", self.forms(port, {"scram": method}))
+            self.start(
+                "pgbouncer", file, user="postgres", ready=lambda port=port: is_listening(port)
+            )
+            self.compare_variants(
+                f"{version} with {name}", self.build_variants(port, {"scram": method})
+            )

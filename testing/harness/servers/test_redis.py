@@ -1,21 +1,22 @@
-"""Valkey and Redis, with a password and with users."""
+"""Tests Valkey and Redis checks with a shared password and with ACL users."""
 
 from .case import (
-    CONDA,
+    CONDA_DIR,
     HOST,
     PASSWORD,
-    WRONG,
-    Form,
+    WRONG_PASSWORD,
+    CheckVariant,
     ServerCase,
     free_port,
-    listens,
+    is_listening,
     run,
 )
 
 
 class Redis(ServerCase):
-    def forms(self, server, client, password):
-        plain, secure = free_port(), free_port()
+    def build_variants(self, server, client, password):
+        plain_port = free_port()
+        tls_port = free_port()
         users = [
             "--user",
             "monitor",
@@ -30,7 +31,7 @@ class Redis(ServerCase):
         ]
         tls = [
             "--tls-port",
-            secure,
+            tls_port,
             "--tls-cert-file",
             self.certificate,
             "--tls-key-file",
@@ -38,11 +39,11 @@ class Redis(ServerCase):
             "--tls-auth-clients",
             "no",
         ]
-        usual = [
+        base_options = [
             "--bind",
             HOST,
             "--port",
-            plain,
+            plain_port,
             "--save",
             "",
             "--protected-mode",
@@ -50,54 +51,58 @@ class Redis(ServerCase):
             "--requirepass",
             password,
         ]
-        self.start(server, *usual, *users, *tls, ready=lambda: listens(secure))
+        self.start(server, *base_options, *users, *tls, ready=lambda: is_listening(tls_port))
 
-        def form(login, reason=None, authority=None):
+        def variant(login, reason=None, ca_file=None):
             monitor = {
                 "kind": "redis",
-                "target": f"{HOST}:{secure if authority else plain}",
+                "target": f"{HOST}:{tls_port if ca_file else plain_port}",
                 "login": login,
             }
-            words = [client, "-h", HOST, "-p", secure if authority else plain]
-            if authority:
+            arguments = [client, "-h", HOST, "-p", tls_port if ca_file else plain_port]
+            if ca_file:
                 monitor |= {
                     "login": login | {"security": "tls"},
-                    "tls": {"ca": authority.read_text()},
+                    "tls": {"ca": ca_file.read_text()},
                 }
-                words += ["--tls", "--cacert", authority]
+                arguments += ["--tls", "--cacert", ca_file]
+
             if "username" in login:
-                words += ["--user", login["username"]]
+                arguments += ["--user", login["username"]]
             if login:
-                words += ["--pass", login.get("password", "")]
-            # Without a login, a check only asks whether the server speaks its protocol.
-            good = ("PONG",) if login else ("PONG", "NOAUTH")
-            return Form(monitor, lambda: run(*words, "PING").stdout.startswith(good), reason)
+                arguments += ["--pass", login.get("password", "")]
+            # Without a login, a check only verifies that the server speaks its protocol.
+            accepted_replies = ("PONG",) if login else ("PONG", "NOAUTH")
+            return CheckVariant(
+                monitor, lambda: run(*arguments, "PING").stdout.startswith(accepted_replies), reason
+            )
 
-        forms = [
-            form({}),
-            form({"password": PASSWORD}),
-            form({"password": PASSWORD}, authority=self.certificate),
+        variants = [
+            variant({}),
+            variant({"password": PASSWORD}),
+            variant({"password": PASSWORD}, ca_file=self.certificate),
         ]
-        return forms + (
-            [
-                form({"password": WRONG}, "redis_login"),
-                form({"username": "monitor", "password": PASSWORD}),
-                form({"username": "monitor", "password": WRONG}, "redis_login"),
-                form({"username": "bare"}),
-                form({"password": PASSWORD}, "tls_self_signed", self.stranger),
+        if password:
+            variants += [
+                variant({"password": WRONG_PASSWORD}, "redis_login"),
+                variant({"username": "monitor", "password": PASSWORD}),
+                variant({"username": "monitor", "password": WRONG_PASSWORD}, "redis_login"),
+                variant({"username": "bare"}),
+                variant({"password": PASSWORD}, "tls_self_signed", self.untrusted_certificate),
             ]
-            if password
-            else []
-        )
+        return variants
 
-    def both(self, server, client):
-        version = self.must(client, "--version")
-        self.compare_all(
-            version, self.forms(server, client, PASSWORD) + self.forms(server, client, "")
+    def check_with_and_without_password(self, server, client):
+        version = self.run_checked(client, "--version")
+        self.compare_variants(
+            version,
+            self.build_variants(server, client, PASSWORD) + self.build_variants(server, client, ""),
         )
 
     def test_valkey(self):
-        self.both(CONDA / "valkey/bin/valkey-server", CONDA / "valkey/bin/valkey-cli")
+        self.check_with_and_without_password(
+            CONDA_DIR / "valkey/bin/valkey-server", CONDA_DIR / "valkey/bin/valkey-cli"
+        )
 
     def test_redis(self):
-        self.both("redis-server", "redis-cli")
+        self.check_with_and_without_password("redis-server", "redis-cli")

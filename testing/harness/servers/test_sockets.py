@@ -1,4 +1,4 @@
-"""gRPC and WebSocket: etcd, and the servers of grpcio and websockets."""
+"""Tests gRPC and WebSocket checks against etcd, grpcio and websockets servers."""
 
 import ssl
 import sys
@@ -9,13 +9,13 @@ import websockets
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 from websockets.sync.client import connect
 
-from .case import HOST, ROOT, Form, ServerCase, free_port, listens
+from .case import HOST, ROOT, CheckVariant, ServerCase, free_port, is_listening
 
-TOKEN = {"authorization": "Bearer s3cret-token"}
+AUTH_HEADER = {"authorization": "Bearer s3cret-token"}
 
 
 class Sockets(ServerCase):
-    def peers(self):
+    def start_servers(self):
         ports = [free_port() for _ in range(6)]
         script = ROOT / "agent/tests/system/conformance/servers/peers.py"
         self.start(
@@ -23,45 +23,47 @@ class Sockets(ServerCase):
             script,
             HOST,
             *ports,
-            cwd=self.folder,
-            ready=lambda: all(map(listens, ports)),
+            cwd=self.directory,
+            ready=lambda: all(map(is_listening, ports)),
         )
         return ports
 
-    def grpc(self, port, options, reason=None, authority=None):
+    def grpc_variant(self, port, options, reason=None, ca_file=None):
         monitor = {
             "kind": "grpc",
             "target": f"{HOST}:{port}",
-            "grpc": options | {"tls": bool(authority)},
+            "grpc": options | {"tls": bool(ca_file)},
         }
-        if authority:
-            monitor["tls"] = {"ca": authority.read_text()}
+        if ca_file:
+            monitor["tls"] = {"ca": ca_file.read_text()}
 
-        def works():
-            credentials = authority and grpc.ssl_channel_credentials(authority.read_bytes())
-            target, direct = monitor["target"], [("grpc.enable_http_proxy", 0)]
+        def client_succeeds():
+            credentials = ca_file and grpc.ssl_channel_credentials(ca_file.read_bytes())
+            target = monitor["target"]
+            no_proxy = [("grpc.enable_http_proxy", 0)]
             channel = (
-                grpc.secure_channel(target, credentials, direct)
-                if authority
-                else grpc.insecure_channel(target, direct)
+                grpc.secure_channel(target, credentials, no_proxy)
+                if ca_file
+                else grpc.insecure_channel(target, no_proxy)
             )
+
             with channel, suppress(grpc.RpcError):
                 request = health_pb2.HealthCheckRequest(service=options.get("service", ""))
-                answer = health_pb2_grpc.HealthStub(channel).Check(
+                response = health_pb2_grpc.HealthStub(channel).Check(
                     request, metadata=options.get("metadata", {}).items()
                 )
-                return answer.status == health_pb2.HealthCheckResponse.SERVING
+                return response.status == health_pb2.HealthCheckResponse.SERVING
             return False
 
-        return Form(monitor, works, reason)
+        return CheckVariant(monitor, client_succeeds, reason)
 
-    def websocket(self, url, options, reason=None, authority=None):
+    def websocket_variant(self, url, options, reason=None, ca_file=None):
         monitor = {"kind": "websocket", "target": url, "websocket": options}
-        if authority:
-            monitor["tls"] = {"ca": authority.read_text()}
+        if ca_file:
+            monitor["tls"] = {"ca": ca_file.read_text()}
 
-        def works():
-            context = authority and ssl.create_default_context(cafile=authority)
+        def client_succeeds():
+            context = ca_file and ssl.create_default_context(cafile=ca_file)
             with (
                 suppress(OSError, websockets.WebSocketException),
                 connect(
@@ -72,50 +74,67 @@ class Sockets(ServerCase):
                 return any(options["expect"] in message for message in socket)
             return False
 
-        return Form(monitor, works, reason)
+        return CheckVariant(monitor, client_succeeds, reason)
 
     def test_grpcio(self):
-        _, _, plain, secure, private, bare = self.peers()
-        forms = [
-            self.grpc(plain, {}),
-            self.grpc(plain, {"service": "shop.Ledger"}, "grpc_not_serving"),
-            self.grpc(plain, {"service": "shop.Nobody"}, "grpc_not_serving"),
-            self.grpc(secure, {"service": "shop.Checkout"}, authority=self.certificate),
-            self.grpc(secure, {}, "tls_self_signed", self.stranger),
-            self.grpc(private, {"metadata": TOKEN}),
-            self.grpc(private, {}, "grpc_login"),
-            self.grpc(bare, {}, "grpc_not_serving"),
+        _, _, plain_port, tls_port, auth_port, no_health_port = self.start_servers()
+        variants = [
+            self.grpc_variant(plain_port, {}),
+            self.grpc_variant(plain_port, {"service": "shop.Ledger"}, "grpc_not_serving"),
+            self.grpc_variant(plain_port, {"service": "shop.Nobody"}, "grpc_not_serving"),
+            self.grpc_variant(tls_port, {"service": "shop.Checkout"}, ca_file=self.certificate),
+            self.grpc_variant(tls_port, {}, "tls_self_signed", self.untrusted_certificate),
+            self.grpc_variant(auth_port, {"metadata": AUTH_HEADER}),
+            self.grpc_variant(auth_port, {}, "grpc_login"),
+            self.grpc_variant(no_health_port, {}, "grpc_not_serving"),
         ]
-        self.compare_all(f"grpcio {grpc.__version__}", forms)
+        self.compare_variants(f"grpcio {grpc.__version__}", variants)
 
     def test_etcd(self):
         port = free_port()
-        url, peers = f"http://{HOST}:{port}", f"http://{HOST}:{free_port()}"
+        url = f"http://{HOST}:{port}"
+        peer_url = f"http://{HOST}:{free_port()}"
         options = [
             f"--listen-client-urls={url}",
             f"--advertise-client-urls={url}",
-            f"--listen-peer-urls={peers}",
+            f"--listen-peer-urls={peer_url}",
         ]
-        options += [f"--initial-advertise-peer-urls={peers}", f"--initial-cluster=default={peers}"]
-        whole = self.grpc(port, {})
+        options += [
+            f"--initial-advertise-peer-urls={peer_url}",
+            f"--initial-cluster=default={peer_url}",
+        ]
+        overall_health = self.grpc_variant(port, {})
         self.start(
-            "etcd", *options, cwd=self.folder, ready=lambda: listens(port) and whole.client()
+            "etcd",
+            *options,
+            cwd=self.directory,
+            ready=lambda: is_listening(port) and overall_health.reference_client(),
         )
-        forms = [whole, self.grpc(port, {"service": "shop.Nobody"}, "grpc_not_serving")]
-        self.compare_all(self.must("etcd", "--version").splitlines()[0], forms)
+        variants = [
+            overall_health,
+            self.grpc_variant(port, {"service": "shop.Nobody"}, "grpc_not_serving"),
+        ]
+        self.compare_variants(self.run_checked("etcd", "--version").splitlines()[0], variants)
 
     def test_websockets(self):
-        plain, secure, *_ = self.peers()
+        plain_port, tls_port, *_ = self.start_servers()
         echo = {"send": "abc", "expect": "ABC"}
-        forms = [
-            self.websocket(f"ws://{HOST}:{plain}{path}", echo) for path in ("/", "/once", "/ping")
+        variants = [
+            self.websocket_variant(f"ws://{HOST}:{plain_port}{path}", echo)
+            for path in ("/", "/once", "/ping")
         ]
-        forms += [
-            self.websocket(f"wss://{HOST}:{secure}/once", echo, authority=self.certificate),
-            self.websocket(f"wss://{HOST}:{secure}/", echo, "tls_self_signed", self.stranger),
-            self.websocket(f"ws://{HOST}:{plain}/once", echo | {"expect": "xyz"}, "response"),
-            self.websocket(f"ws://{HOST}:{plain}/policy", echo, "response"),
-            self.websocket(f"ws://{HOST}:{plain}/private", echo, "status"),
-            self.websocket(f"ws://{HOST}:{plain}/private", echo | {"headers": TOKEN}),
+        variants += [
+            self.websocket_variant(f"wss://{HOST}:{tls_port}/once", echo, ca_file=self.certificate),
+            self.websocket_variant(
+                f"wss://{HOST}:{tls_port}/", echo, "tls_self_signed", self.untrusted_certificate
+            ),
+            self.websocket_variant(
+                f"ws://{HOST}:{plain_port}/once", echo | {"expect": "xyz"}, "response"
+            ),
+            self.websocket_variant(f"ws://{HOST}:{plain_port}/policy", echo, "response"),
+            self.websocket_variant(f"ws://{HOST}:{plain_port}/private", echo, "status"),
+            self.websocket_variant(
+                f"ws://{HOST}:{plain_port}/private", echo | {"headers": AUTH_HEADER}
+            ),
         ]
-        self.compare_all(f"websockets {websockets.__version__}", forms)
+        self.compare_variants(f"websockets {websockets.__version__}", variants)

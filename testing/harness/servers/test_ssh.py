@@ -1,18 +1,27 @@
-"""OpenSSH and Dropbear, with each key exchange and each type of key."""
+"""Tests SSH checks against OpenSSH and Dropbear, with each key exchange and host key type."""
 
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from .case import CHECKS, CONDA, HOST, Form, ServerCase, free_port, listens, run
+from .case import (
+    CHECKS_PER_VARIANT,
+    CONDA_DIR,
+    HOST,
+    CheckVariant,
+    ServerCase,
+    free_port,
+    is_listening,
+    run,
+)
 
-KEYS = {
+HOST_KEY_TYPES = {
     "ed25519": ("ed25519", 256),
     "p256": ("ecdsa", 256),
     "p384": ("ecdsa", 384),
     "p521": ("ecdsa", 521),
 }
-KEYS |= {"rsa": ("rsa", 3072), "short-rsa": ("rsa", 1024)}
-EXCHANGES = [
+HOST_KEY_TYPES |= {"rsa": ("rsa", 3072), "short-rsa": ("rsa", 1024)}
+KEY_EXCHANGES = [
     "ecdh-sha2-nistp256",
     "ecdh-sha2-nistp384",
     "ecdh-sha2-nistp521",
@@ -23,12 +32,15 @@ EXCHANGES = [
 class Ssh(ServerCase):
     def setUp(self):
         super().setUp()
-        # Where each OpenSSH gives up its rights.
-        for folder in ("/run/sshd", "/var/empty"):
-            Path(folder).mkdir(exist_ok=True)
-        self.public = {}
-        for name, (kind, bits) in (KEYS | {"stranger": KEYS["ed25519"]}).items():
-            self.must(
+        # The privilege separation directories of the two OpenSSH builds.
+        for directory in ("/run/sshd", "/var/empty"):
+            Path(directory).mkdir(exist_ok=True)
+
+        self.public_keys = {}
+        for name, (kind, bits) in (
+            HOST_KEY_TYPES | {"stranger": HOST_KEY_TYPES["ed25519"]}
+        ).items():
+            self.run_checked(
                 "ssh-keygen",
                 "-q",
                 "-t",
@@ -40,42 +52,46 @@ class Ssh(ServerCase):
                 "-m",
                 "PEM",
                 "-f",
-                self.folder / name,
+                self.directory / name,
             )
-            self.public[name] = self.folder / f"{name}.pub"
+            self.public_keys[name] = self.directory / f"{name}.pub"
 
-    def form(self, client, port, expected, options=(), **more):
-        """The client works if it accepts the key, and so gets as far as the login."""
-        known = self.folder / f"known-{port}-{expected}"
-        known.write_text(f"[{HOST}]:{port} {self.public[expected].read_text()}")
-        fingerprint = self.must("ssh-keygen", "-lf", self.public[expected]).split()[1]
+    def build_variant(self, client, port, expected_key, options=(), **expectations):
+        """The native client succeeds if it accepts the host key and reaches authentication."""
+        known_hosts = self.directory / f"known-{port}-{expected_key}"
+        known_hosts.write_text(f"[{HOST}]:{port} {self.public_keys[expected_key].read_text()}")
+        fingerprint = self.run_checked("ssh-keygen", "-lf", self.public_keys[expected_key]).split()[
+            1
+        ]
         settings = [
             "BatchMode=yes",
             "StrictHostKeyChecking=yes",
-            f"UserKnownHostsFile={known}",
+            f"UserKnownHostsFile={known_hosts}",
             "PubkeyAuthentication=no",
             *options,
         ]
-        words = [
+        arguments = [
             client,
             "-F",
             "none",
             "-p",
             port,
-            *(f"-o{one}" for one in settings),
+            *(f"-o{setting}" for setting in settings),
             f"nobody@{HOST}",
             "true",
         ]
         monitor = {"kind": "ssh", "target": f"{HOST}:{port}", "ssh": {"host_keys": [fingerprint]}}
-        return Form(monitor, lambda: "Permission denied" in run(*words).stderr, **more)
+        return CheckVariant(
+            monitor, lambda: "Permission denied" in run(*arguments).stderr, **expectations
+        )
 
-    def openssh(self, server, client, exchanges, pause):
-        def form(keys, expected, *options, **more):
+    def check_openssh(self, server, client, exchanges, pause):
+        def variant(keys, expected_key, *options, **expectations):
             port = free_port()
             settings = [
                 f"ListenAddress={HOST}:{port}",
                 "PidFile=none",
-                *(f"HostKey={self.folder / key}" for key in keys),
+                *(f"HostKey={self.directory / key}" for key in keys),
                 *options,
             ]
             self.start(
@@ -84,19 +100,19 @@ class Ssh(ServerCase):
                 "-e",
                 "-f",
                 "/dev/null",
-                *(f"-o{one}" for one in settings),
-                ready=lambda: listens(port),
+                *(f"-o{setting}" for setting in settings),
+                ready=lambda: is_listening(port),
             )
-            return self.form(client, port, expected, options, **more)
+            return self.build_variant(client, port, expected_key, options, **expectations)
 
-        forms = [form([key], key) for key in KEYS]
-        forms += [
-            form(["ed25519"], "ed25519", f"KexAlgorithms={exchange}") for exchange in exchanges
+        variants = [variant([key], key) for key in HOST_KEY_TYPES]
+        variants += [
+            variant(["ed25519"], "ed25519", f"KexAlgorithms={exchange}") for exchange in exchanges
         ]
-        forms += [
-            form(["ed25519", "p256", "rsa"], "rsa"),
-            form(["ed25519", "p256", "rsa"], "stranger", reason="ssh_host_key"),
-            form(
+        variants += [
+            variant(["ed25519", "p256", "rsa"], "rsa"),
+            variant(["ed25519", "p256", "rsa"], "stranger", reason="ssh_host_key"),
+            variant(
                 ["rsa"],
                 "rsa",
                 "KexAlgorithms=diffie-hellman-group16-sha512",
@@ -104,49 +120,55 @@ class Ssh(ServerCase):
                 is_unsupported=True,
             ),
         ]
-        with ThreadPoolExecutor(len(forms)) as threads:
-            list(threads.map(lambda one: self.compare(one, pause), forms))
+
+        with ThreadPoolExecutor(len(variants)) as pool:
+            list(pool.map(lambda case: self.compare_with_client(case, pause), variants))
         print(
-            f"{run(client, '-V').stderr.split(',')[0]}: {len(forms)} forms, {CHECKS} checks each",
+            f"{run(client, '-V').stderr.split(',')[0]}: {len(variants)} forms, {CHECKS_PER_VARIANT} checks each",
             flush=True,
         )
 
-    def test_openssh_of_debian(self):
-        self.openssh("/usr/sbin/sshd", "/usr/bin/ssh", EXCHANGES, 0)
+    def test_debian_openssh(self):
+        self.check_openssh("/usr/sbin/sshd", "/usr/bin/ssh", KEY_EXCHANGES, 0)
 
     def test_current_openssh(self):
-        """It blocks a host that connects more than once a second without a login."""
-        programs = CONDA / "openssh/bin"
-        self.openssh(
-            programs / "sshd",
-            programs / "ssh",
-            [*EXCHANGES, "sntrup761x25519-sha512", "mlkem768x25519-sha256"],
+        """Pauses between checks, because recent versions block frequent unauthenticated clients."""
+        bin_dir = CONDA_DIR / "openssh/bin"
+        self.check_openssh(
+            bin_dir / "sshd",
+            bin_dir / "ssh",
+            [*KEY_EXCHANGES, "sntrup761x25519-sha512", "mlkem768x25519-sha256"],
             1,
         )
 
     def test_dropbear(self):
-        port, keys = free_port(), ["ed25519", "p256", "rsa"]
+        port = free_port()
+        keys = ["ed25519", "p256", "rsa"]
         for key in keys:
-            self.must(
+            self.run_checked(
                 "dropbearconvert",
                 "openssh",
                 "dropbear",
-                self.folder / key,
-                self.folder / f"{key}.dropbear",
+                self.directory / key,
+                self.directory / f"{key}.dropbear",
             )
-        files = [word for key in keys for word in ("-r", self.folder / f"{key}.dropbear")]
+
+        files = [
+            argument for key in keys for argument in ("-r", self.directory / f"{key}.dropbear")
+        ]
         self.start(
             "dropbear",
             "-F",
             "-E",
             "-P",
-            self.folder / "pid",
+            self.directory / "pid",
             "-p",
             f"{HOST}:{port}",
             *files,
-            ready=lambda: listens(port),
+            ready=lambda: is_listening(port),
         )
-        forms = [self.form("ssh", port, key) for key in keys] + [
-            self.form("ssh", port, "stranger", reason="ssh_host_key")
+
+        variants = [self.build_variant("ssh", port, key) for key in keys] + [
+            self.build_variant("ssh", port, "stranger", reason="ssh_host_key")
         ]
-        self.compare_all(run("dropbear", "-V").stderr.strip(), forms)
+        self.compare_variants(run("dropbear", "-V").stderr.strip(), variants)

@@ -1,11 +1,12 @@
-"""Plays drawn outages and ordinary events against real processes, and compares what they report with the truth.
+"""Runs random outages and events against real processes, and verifies what the product reports.
 
-The truth comes from the request log of the targets.
+The expected results (the ground truth) are computed from the targets' request logs. A "job" is a
+simulated cron job that pings a heartbeat monitor.
 
 | step | files |
 |---|---|
-| draw a round | draw.py, with the tables in monitor_events.py and installation_events.py |
-| play it | rounds.py, monitor.py, stage.py, target.py |
-| calculate the truth | log.py, check_truth.py, job_truth.py, truth.py |
+| plan a round | plan.py, with the tables in monitor_events.py and installation_events.py |
+| run it | rounds.py, monitor.py, controller.py, target.py |
+| compute the ground truth | log.py, check_truth.py, job_truth.py, truth.py |
 | compare | the table in checks/ |
 """

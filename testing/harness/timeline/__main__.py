@@ -1,4 +1,4 @@
-"""Plays drawn outages against real processes. The exit code is 1 for a wrong answer, and 2 if the test cannot run."""
+"""Runs the timeline test. Exits with 1 for incorrect results, and 2 if the test couldn't run."""
 
 import argparse
 import resource
@@ -20,9 +20,9 @@ from harness.installation import SHORT_WAITS, Installation
 from harness.limits import SETTLE_DEADLINE
 
 from . import installation_events, monitor_events, report
-from .draw import RoundPlan, draw
-from .limits import PRINTED_FAILURES
+from .limits import MAX_PRINTED_FAILURES
 from .pace import PACES
+from .plan import RoundPlan, generate_rounds
 from .rounds import Round
 
 
@@ -43,64 +43,73 @@ class Options(argparse.Namespace):
 
 def parse_options() -> Options:
     parser = argparse.ArgumentParser(prog="python3 -m harness.timeline", description=__doc__)
-    add = parser.add_argument
-    add("programs", type=Path, help="the folder with the control plane and the agent")
-    add("--seed", type=int, default=1)
-    add(
+    add_argument = parser.add_argument
+    add_argument(
+        "programs", type=Path, help="the directory that contains the control plane and the agent"
+    )
+    add_argument("--seed", type=int, default=1)
+    add_argument(
         "--outages",
         type=int,
         default=40,
-        help="how many to draw; each round has four to six jobs besides",
+        help="outages to generate; each round also has four to six heartbeat monitors",
     )
-    add(
+    add_argument(
         "--per-monitor",
         type=int,
         default=2,
-        help="outages of a monitor; more need longer rounds, but fewer checks",
+        help="outages per monitor; more outages need longer rounds, but fewer checks",
     )
-    add(
+    add_argument(
         "--pace",
         choices=PACES,
         default="fast",
         help="check every 1 or 2 s, or at the default interval of 60 s",
     )
-    add(
+    add_argument(
         "--postgres",
         metavar="URL",
         help="a server on which to create scratch databases; the default is SQLite",
     )
-    add(
+    add_argument(
         "--installations",
         type=int,
         default=3,
-        help="how many share the rounds, and run at the same time",
+        help="installations to run in parallel",
     )
-    add("--round", type=int, action="append", help="play only this round")
-    add(
+    add_argument("--round", type=int, action="append", help="run only this round")
+    add_argument(
         "--event",
         action="append",
         choices=installation_events.EVENTS,
-        help="draw only this for the installation",
+        help="use only this installation event",
     )
-    add(
+    add_argument(
         "--monitor-event",
         action="append",
         choices=monitor_events.EVENTS,
-        help="draw only this for monitors",
+        help="use only this monitor event",
     )
-    add(
+    add_argument(
         "--deadline",
         type=float,
         default=SETTLE_DEADLINE,
-        help="seconds to wait for right answers, at least 20",
+        help="seconds to wait for correct results, at least 20",
     )
-    add("--print", type=int, default=PRINTED_FAILURES, help="how many failures to describe in full")
+    add_argument(
+        "--print",
+        type=int,
+        default=MAX_PRINTED_FAILURES,
+        help="how many failures to describe in full",
+    )
     return parser.parse_args(namespace=Options())
 
 
-def play(options: Options, plans: Sequence[RoundPlan], folder: Path, played: list[Round]) -> None:
-    """Plays rounds on one installation. After each, it compares the earlier ones again."""
-    folder.mkdir()
+def run_rounds(
+    options: Options, plans: Sequence[RoundPlan], directory: Path, finished_rounds: list[Round]
+) -> None:
+    """Runs rounds on one installation, and rechecks the earlier rounds after each one."""
+    directory.mkdir()
     rounds: list[Round] = []
     with ExitStack() as stack:
         database = (
@@ -109,9 +118,10 @@ def play(options: Options, plans: Sequence[RoundPlan], folder: Path, played: lis
             else {}
         )
         installation = stack.enter_context(
-            closing(Installation(options.programs, folder, {**SHORT_WAITS, **database}))
+            closing(Installation(options.programs, directory, {**SHORT_WAITS, **database}))
         )
         installation.open()
+
         # A round can outlast a session's access token.
         installation.api.token = installation.api.call(
             "POST", "api-tokens", {"name": "timeline", "role": "admin"}
@@ -119,38 +129,46 @@ def play(options: Options, plans: Sequence[RoundPlan], folder: Path, played: lis
         alerting = Alerting(installation)
         for plan in plans:
             current = Round(installation, alerting, plan)
-            current.play()
-            current.settle(options.deadline)
-            played.append(current)
-            wrong = sum(bool(finding.problems) for finding in current.findings.values())
-            took = (
+            current.run()
+            current.verify_and_retire(options.deadline)
+            finished_rounds.append(current)
+
+            failed_count = sum(
+                bool(comparison.problems) for comparison in current.comparisons.values()
+            )
+            timing = (
                 f"played {current.span.length:.0f} s, asked {time.time() - current.span.end:.0f} s"
             )
             print(
-                f"round {plan.number} ({plan.event}): {wrong} of {len(plan.monitors)} monitors wrong; {took}",
+                f"round {plan.number} ({plan.event}): {failed_count} of {len(plan.monitors)} monitors wrong; {timing}",
                 flush=True,
             )
+
             for earlier in rounds:
-                earlier.compare_again(options.deadline)
+                earlier.recheck(options.deadline)
             rounds.append(current)
         for earlier in rounds:
-            earlier.compare_again(options.deadline)
+            earlier.recheck(options.deadline)
 
 
-def play_all(
-    options: Options, plans: Sequence[RoundPlan], folder: Path, played: list[Round]
+def run_in_parallel(
+    options: Options, plans: Sequence[RoundPlan], directory: Path, finished_rounds: list[Round]
 ) -> bool:
-    """Returns whether every round was played."""
+    """Distributes the rounds across installations, and returns whether all of them completed."""
     count = min(options.installations, len(plans))
-    with ThreadPoolExecutor(count) as threads:
-        shares = [
-            threads.submit(
-                play, options, plans[index::count], folder / f"installation-{index + 1}", played
+    with ThreadPoolExecutor(count) as pool:
+        futures = [
+            pool.submit(
+                run_rounds,
+                options,
+                plans[index::count],
+                directory / f"installation-{index + 1}",
+                finished_rounds,
             )
             for index in range(count)
         ]
-        for share in as_completed(shares):
-            if error := share.exception():
+        for future in as_completed(futures):
+            if error := future.exception():
                 traceback.print_exception(error)
                 INTERRUPTED.set()
                 return False
@@ -158,50 +176,62 @@ def play_all(
 
 
 def main() -> int:
-    options, started = parse_options(), time.monotonic()
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: INTERRUPTED.set())
-    # Each monitor has a listening socket.
+    options = parse_options()
+    started = time.monotonic()
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(signal_number, lambda *_: INTERRUPTED.set())
+
+    # Raise the open file limit, because each monitor's target needs a listening socket.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     events = options.event or list(installation_events.EVENTS)
     edits = options.monitor_event or list(monitor_events.EVENTS)
-    plans = draw(
+    plans = generate_rounds(
         options.seed, options.outages, options.per_monitor, events, edits, PACES[options.pace]
     )
     plans = [plan for plan in plans if options.round is None or plan.number in options.round]
     if not plans:
         print("There is no round to play. Check --outages and --round.")
         return 2
+
     print(
         f"seed {options.seed}, {options.outages} outages, {'PostgreSQL' if options.postgres else 'SQLite'}",
         flush=True,
     )
-    folder = Path(tempfile.mkdtemp(prefix="hyperverge-timeline-"))
-    played: list[Round] = []
-    is_complete = play_all(options, plans, folder, played)
 
-    played.sort(key=lambda one: one.plan.number)
+    directory = Path(tempfile.mkdtemp(prefix="hyperverge-timeline-"))
+    finished_rounds: list[Round] = []
+    is_complete = run_in_parallel(options, plans, directory, finished_rounds)
+
+    finished_rounds.sort(key=lambda test_round: test_round.plan.number)
     failures = [
-        (one, finding) for one in played for finding in one.findings.values() if finding.problems
+        (test_round, comparison)
+        for test_round in finished_rounds
+        for comparison in test_round.comparisons.values()
+        if comparison.problems
     ]
     for failure in failures[: options.print]:
-        print(*report.failure(*failure), sep="\n")
-    for _, finding in failures[options.print :]:
-        print(f"WRONG: {finding.plan.settings.name}: {': '.join(finding.problems[0])}")
-    partial_problems = [problem for one in played for problem in one.partial_problems]
+        print(*report.describe_failure(*failure), sep="\n")
+
+    for _, comparison in failures[options.print :]:
+        print(f"WRONG: {comparison.plan.settings.name}: {': '.join(comparison.problems[0])}")
+    partial_problems = [
+        problem for test_round in finished_rounds for problem in test_round.partial_problems
+    ]
     for problem in partial_problems:
         print(f"WRONG: {problem}")
-    print(*report.summary(played), sep="\n")
+
+    print(*report.summarise_rounds(finished_rounds), sep="\n")
     usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
-    processor = sum(usage.ru_utime + usage.ru_stime for usage in usages)
+    cpu_seconds = sum(usage.ru_utime + usage.ru_stime for usage in usages)
     print(
-        f"The run took {time.monotonic() - started:.0f} s, and {processor:.0f} s of processor time."
+        f"The run took {time.monotonic() - started:.0f} s, and {cpu_seconds:.0f} s of processor time."
     )
+
     if is_complete and not failures and not partial_problems:
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
         return 0
     print(
-        f"FAILED with seed {options.seed}. `--round N` repeats one round. The logs are in {folder}."
+        f"FAILED with seed {options.seed}. `--round N` repeats one round. The logs are in {directory}."
     )
     return 1 if failures or partial_problems else 2
 

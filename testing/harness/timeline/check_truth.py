@@ -1,131 +1,161 @@
-"""Calculates the verdicts of a monitor from the requests that its target saw."""
+"""Computes a monitor's expected verdicts from the requests that its target received."""
 
 from collections.abc import Sequence
 from math import inf
 
 from harness.spans import Span, State, Track
 
-from .limits import UNCONFIRMED_AFTER, UNSENT_RESULTS
-from .log import InstallationLog, MonitorLog, Reading, Request, Settings
+from .limits import MIN_UNCONFIRMED_OUTAGE, RESULT_LOSS_WINDOW
+from .log import InstallationLog, Interpretation, MonitorLog, MonitorSettings, Request
 
-SEVERITY: Sequence[State] = ("up", "degraded", "down")
-# The target and the agent date a check a little differently, which matters for a gap near `stale_after`.
-GAP_DOUBT = 0.5
+STATES_BY_SEVERITY: Sequence[State] = ("up", "degraded", "down")
+# The target and the agent timestamp a check slightly differently, which matters when a gap is close
+# to `stale_after`.
+TIMING_MARGIN_SECONDS = 0.5
 
 
-def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, now: float) -> Track:
-    counted = [one for one in list(log.requests) if counts(one, log, installation, reading)]
-    regions = sorted({one.region for one in counted})
-    requests = {region: [one for one in counted if one.region == region] for region in regions}
-    tracks = {region: region_track(requests[region], log, reading, now) for region in regions}
-    revoked = {region: reading.moment(call) for region, call in installation.revocations.items()}
+def expected_verdicts(
+    log: MonitorLog, installation: InstallationLog, interpretation: Interpretation, now: float
+) -> Track:
+    relevant_requests = [
+        request
+        for request in list(log.requests)
+        if affects_verdict(request, log, installation, interpretation)
+    ]
+    regions = sorted({request.region for request in relevant_requests})
+    requests = {
+        region: [request for request in relevant_requests if request.region == region]
+        for region in regions
+    }
+    tracks = {
+        region: region_track(requests[region], log, interpretation, now) for region in regions
+    }
+    revoked_at = {
+        region: interpretation.effective_time(call)
+        for region, call in installation.revocations.items()
+    }
 
-    def verdict_at(at: float, is_lasting: bool) -> State:
-        settings = log.settings_at(at, reading)
+    def verdict_at(at: float, missing_votes_fail: bool) -> State:
+        settings = log.settings_at(at, interpretation)
         if not settings.enabled:
             return "none"
         voters = [
             region
             for region in regions
             if is_assigned(region, settings)
-            and requests[region][0].at <= at < revoked.get(region, inf)
+            and requests[region][0].at <= at < revoked_at.get(region, inf)
         ]
         votes = [tracks[region].at(at) for region in voters]
-        state = verdict(votes, settings, reading)
-        if is_lasting and state in ("unknown", "none") and "down" in votes:
-            return verdict(
+        state = quorum_verdict(votes, settings, interpretation)
+
+        if missing_votes_fail and state in ("unknown", "none") and "down" in votes:
+            return quorum_verdict(
                 ["down" if vote in ("unknown", "none") else vote for vote in votes],
                 settings,
-                reading,
+                interpretation,
             )
         return state
 
-    edits = [reading.moment(one.call) for one in log.revisions]
+    edits = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
     changes = [at for track in tracks.values() for at in track.times]
-    first_checks = [seen[0].at for seen in requests.values()]
-    times = [*edits, *changes, *first_checks, *revoked.values()]
+    first_checks = [region_requests[0].at for region_requests in requests.values()]
+    times = [*edits, *changes, *first_checks, *revoked_at.values()]
 
     unconfirmed = Track.sampled(
         times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down"
     )
-    min_length = UNCONFIRMED_AFTER + (GAP_DOUBT if reading is Reading.EARLY else -GAP_DOUBT)
-    lasting = [
+    min_length = MIN_UNCONFIRMED_OUTAGE + (
+        TIMING_MARGIN_SECONDS if interpretation is Interpretation.EARLY else -TIMING_MARGIN_SECONDS
+    )
+    long_failures = [
         span
         for span in unconfirmed.spans("down", Span(min(times), now))
         if span.length >= min_length
     ]
     return Track.sampled(
-        times, lambda at: verdict_at(at, any(span.contains(at) for span in lasting))
+        times, lambda at: verdict_at(at, any(span.contains(at) for span in long_failures))
     )
 
 
-def is_assigned(region: str, settings: Settings) -> bool:
+def is_assigned(region: str, settings: MonitorSettings) -> bool:
     return "*" in settings.regions or region in settings.regions
 
 
-def counts(
-    request: Request, log: MonitorLog, installation: InstallationLog, reading: Reading
+def affects_verdict(
+    request: Request, log: MonitorLog, installation: InstallationLog, interpretation: Interpretation
 ) -> bool:
-    settings = log.settings_at(request.at, reading)
+    settings = log.settings_at(request.at, interpretation)
     may_be_lost = any(
-        region == request.region and stop.start - UNSENT_RESULTS <= request.at <= stop.end
+        region == request.region and stop.start - RESULT_LOSS_WINDOW <= request.at <= stop.end
         for region, stop in installation.agent_stops
     )
     return (
         settings.enabled
         and is_assigned(request.region, settings)
-        and not (may_be_lost and reading is Reading.LATE)
+        and not (may_be_lost and interpretation is Interpretation.LATE)
     )
 
 
 def region_track(
-    requests: Sequence[Request], log: MonitorLog, reading: Reading, now: float
+    requests: Sequence[Request], log: MonitorLog, interpretation: Interpretation, now: float
 ) -> Track:
-    """The state of one region. A pause ends its streak, and it is `none` until its next check."""
-    pauses = [reading.moment(one.call) for one in log.revisions if not one.settings.enabled]
-    doubt = GAP_DOUBT if reading is Reading.EARLY else -GAP_DOUBT
+    """Returns one region's state over time. A pause resets it to `none` until the next check."""
+    pauses = [
+        interpretation.effective_time(revision.api_call)
+        for revision in log.revisions
+        if not revision.settings.enabled
+    ]
+    margin = (
+        TIMING_MARGIN_SECONDS if interpretation is Interpretation.EARLY else -TIMING_MARGIN_SECONDS
+    )
     changes: list[tuple[float, State]] = [(at, "none") for at in pauses]
     state: State = "unknown"
     streak: list[Request] = []
-    for request, next_at in zip(requests, [*(one.at for one in requests[1:]), now]):
-        settings = log.settings_at(request.at, reading)
-        streak = [*streak, request] if streak and streak[0].answer == request.answer else [request]
-        if len(streak) >= streak_needed(state, request.answer, settings):
-            state = request.answer
+    for request, next_at in zip(requests, [*(request.at for request in requests[1:]), now]):
+        settings = log.settings_at(request.at, interpretation)
+        streak = [*streak, request] if streak and streak[0].state == request.state else [request]
+        if len(streak) >= required_streak(state, request.state, settings):
+            state = request.state
             changes.append((streak[0].at, state))
         paused_at = min(filter(Span(request.at, next_at).contains, pauses), default=inf)
-        is_stale = min(next_at, paused_at) - request.at > settings.longest_gap + doubt
+        is_stale = min(next_at, paused_at) - request.at > settings.effective_stale_after + margin
         if is_stale:
             changes.append((request.at + settings.interval, "unknown"))
         if is_stale or paused_at < inf:
-            state, streak = "unknown", []
+            state = "unknown"
+            streak = []
     return Track(changes)
 
 
-def streak_needed(state: State, answer: State, settings: Settings) -> int:
+def required_streak(state: State, observed: State, settings: MonitorSettings) -> int:
     if state == "unknown":
-        return 1 if answer == "up" else settings.fail_after
+        return 1 if observed == "up" else settings.fail_after
     return (
         settings.fail_after
-        if SEVERITY.index(answer) > SEVERITY.index(state)
+        if STATES_BY_SEVERITY.index(observed) > STATES_BY_SEVERITY.index(state)
         else settings.recover_after
     )
 
 
-def verdict(votes: Sequence[State], settings: Settings, reading: Reading) -> State:
+def quorum_verdict(
+    votes: Sequence[State], settings: MonitorSettings, interpretation: Interpretation
+) -> State:
     if isinstance(settings.quorum, int):
         quorum = settings.quorum
     else:
         quorum = max(1, len(votes) if settings.quorum == "all" else len(votes) // 2 + 1)
-    down, without_data = votes.count("down"), votes.count("unknown") + votes.count("none")
+
+    down = votes.count("down")
+    without_data = votes.count("unknown") + votes.count("none")
     if down >= quorum:
         return "down"
     if down + votes.count("degraded") >= quorum:
         return "degraded"
     if len(votes) < quorum:
-        # It cannot be down. Whether it is up is left open.
-        return "up" if reading is Reading.EARLY else "unknown"
+        # With fewer regions than the quorum, the monitor can't be down. Accept up or unknown.
+        return "up" if interpretation is Interpretation.EARLY else "unknown"
+
     if down + without_data < quorum:
         return "up"
     # The wait for the first checks after a pause may count as part of the pause.
-    return "none" if "none" in votes and reading is Reading.EARLY else "unknown"
+    return "none" if "none" in votes and interpretation is Interpretation.EARLY else "unknown"

@@ -1,6 +1,7 @@
-"""What happens to the whole installation. A round has one of these events.
+"""Events that affect the whole installation. Each round has one.
 
-To add one, write a function and add it to `EVENTS`. If it changes the truth, log it in `InstallationLog`.
+To add an event, write a function and add it to `EVENTS`. If the event changes the expected results,
+record it in `InstallationLog`.
 """
 
 from collections.abc import Callable, Mapping
@@ -11,72 +12,89 @@ from harness.clock import sleep
 from harness.limits import REGIONS
 from harness.programs import Config
 
-from .stage import Stage
+from .controller import InstallationController
 
-Event = Callable[[Stage, Random], None]
-# In seconds: well below `stale_after`, and long enough to contain an outage.
-SHORT = (0.0, 3.0)
-LONG = (22.0, 28.0)
-# An agent is taken as offline after 30 seconds.
-AROUND_OFFLINE = (24.0, 40.0)
+InstallationEvent = Callable[[InstallationController, Random], None]
+# Ranges in seconds. A short downtime is well below `stale_after`, and a long one can contain a
+# whole outage.
+SHORT_DOWNTIME = (0.0, 3.0)
+LONG_DOWNTIME = (22.0, 28.0)
+# An agent is considered offline after 30 seconds.
+DOWNTIME_NEAR_OFFLINE_TIMEOUT = (24.0, 40.0)
 
 
-def nothing(_stage: Stage, _random: Random) -> None:
+def do_nothing(_controller: InstallationController, _rng: Random) -> None:
     pass
 
 
-def agent_away(stage: Stage, random: Random, seconds: tuple[float, float], kill: bool) -> None:
-    with stage.agents_absent((random.choice(REGIONS),), kill):
-        sleep(random.uniform(*seconds))
+def restart_agent(
+    controller: InstallationController, rng: Random, seconds: tuple[float, float], kill: bool
+) -> None:
+    with controller.agents_stopped((rng.choice(REGIONS),), kill):
+        sleep(rng.uniform(*seconds))
 
 
-def all_agents_killed(stage: Stage, random: Random) -> None:
-    with stage.agents_absent(REGIONS, kill=True):
-        sleep(stage.pace.draw(random, LONG))
+def kill_all_agents(controller: InstallationController, rng: Random) -> None:
+    with controller.agents_stopped(REGIONS, kill=True):
+        sleep(controller.pace.random_duration(rng, LONG_DOWNTIME))
 
 
-def agent_revoked(stage: Stage, random: Random) -> None:
-    stage.revoke(random.choice(REGIONS))
+def revoke_agent(controller: InstallationController, rng: Random) -> None:
+    controller.revoke(rng.choice(REGIONS))
 
 
-def agent_replaced(stage: Stage, random: Random, transport: str, drains: bool) -> None:
-    stage.replace_agent(random.choice(REGIONS), transport, drains)
+def replace_agent(
+    controller: InstallationController, rng: Random, transport: str, drains: bool
+) -> None:
+    controller.replace_agent(rng.choice(REGIONS), transport, drains)
 
 
-def keys_rotated(stage: Stage, random: Random) -> None:
-    stage.rotate_keys(random.choice(REGIONS))
+def rotate_keys(controller: InstallationController, rng: Random) -> None:
+    controller.rotate_keys(rng.choice(REGIONS))
 
 
-def region_added(stage: Stage, random: Random, settings: Config) -> None:
-    stage.add_agent(f"new-{random.randrange(1000)}", settings)
+def add_region(controller: InstallationController, rng: Random, settings: Config) -> None:
+    controller.add_agent(f"new-{rng.randrange(1000)}", settings)
 
 
-def control_plane_away(stage: Stage, random: Random, is_long: bool, kill: bool) -> None:
-    with stage.control_plane_absent(kill):
-        sleep(stage.pace.draw(random, LONG) if is_long else random.uniform(*SHORT))
+def restart_control_plane(
+    controller: InstallationController, rng: Random, is_long: bool, kill: bool
+) -> None:
+    with controller.control_plane_absent(kill):
+        sleep(
+            controller.pace.random_duration(rng, LONG_DOWNTIME)
+            if is_long
+            else rng.uniform(*SHORT_DOWNTIME)
+        )
 
 
-def everything_stopped(stage: Stage, random: Random) -> None:
-    with stage.agents_absent(REGIONS, kill=False), stage.control_plane_absent(kill=False):
-        sleep(stage.pace.draw(random, LONG))
+def restart_everything(controller: InstallationController, rng: Random) -> None:
+    with (
+        controller.agents_stopped(REGIONS, kill=False),
+        controller.control_plane_absent(kill=False),
+    ):
+        sleep(controller.pace.random_duration(rng, LONG_DOWNTIME))
 
 
-EVENTS: Mapping[str, Event] = {
-    "nothing": nothing,
-    "agent-restarted": partial(agent_away, seconds=SHORT, kill=False),
-    "agent-killed": partial(agent_away, seconds=AROUND_OFFLINE, kill=True),
-    "all-agents-killed": all_agents_killed,
-    "agent-revoked": agent_revoked,
-    "agent-replaced-without-udp": partial(agent_replaced, transport="websocket", drains=False),
-    "agent-drained": partial(agent_replaced, transport="auto", drains=True),
-    "keys-rotated": keys_rotated,
-    "region-added": partial(region_added, settings={}),
-    "forbidden-region-added": partial(region_added, settings={"egress.allow": []}),
-    "control-plane-stopped-briefly": partial(control_plane_away, is_long=False, kill=False),
-    "control-plane-killed-briefly": partial(control_plane_away, is_long=False, kill=True),
-    "control-plane-stopped": partial(control_plane_away, is_long=True, kill=False),
-    "control-plane-killed": partial(control_plane_away, is_long=True, kill=True),
-    "everything-stopped": everything_stopped,
+EVENTS: Mapping[str, InstallationEvent] = {
+    "nothing": do_nothing,
+    "agent-restarted": partial(restart_agent, seconds=SHORT_DOWNTIME, kill=False),
+    "agent-killed": partial(restart_agent, seconds=DOWNTIME_NEAR_OFFLINE_TIMEOUT, kill=True),
+    "all-agents-killed": kill_all_agents,
+    "agent-revoked": revoke_agent,
+    "agent-replaced-without-udp": partial(replace_agent, transport="websocket", drains=False),
+    "agent-drained": partial(replace_agent, transport="auto", drains=True),
+    "keys-rotated": rotate_keys,
+    "region-added": partial(add_region, settings={}),
+    "forbidden-region-added": partial(add_region, settings={"egress.allow": []}),
+    "control-plane-stopped-briefly": partial(restart_control_plane, is_long=False, kill=False),
+    "control-plane-killed-briefly": partial(restart_control_plane, is_long=False, kill=True),
+    "control-plane-stopped": partial(restart_control_plane, is_long=True, kill=False),
+    "control-plane-killed": partial(restart_control_plane, is_long=True, kill=True),
+    "everything-stopped": restart_everything,
 }
-# In these events the control plane is away. The truth does not know what an edit of a job means beside a lost report.
-ABSENCES = {name for name in EVENTS if name.startswith(("control-plane", "everything"))}
+# Rounds with these events don't edit heartbeat monitors, because the ground truth can't model an
+# edit combined with a lost ping.
+CONTROL_PLANE_DOWNTIME_EVENTS = {
+    name for name in EVENTS if name.startswith(("control-plane", "everything"))
+}

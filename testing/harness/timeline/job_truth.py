@@ -1,4 +1,4 @@
-"""Calculates the verdicts of a heartbeat monitor from the reports that the control plane accepted."""
+"""Computes a heartbeat monitor's expected verdicts from the pings that were accepted."""
 
 from bisect import bisect_right
 from math import ceil
@@ -6,53 +6,69 @@ from math import ceil
 from harness.spans import Span, State, Track
 
 from .limits import JOB_GRACE, JOB_INTERVAL
-from .log import InstallationLog, MonitorLog, Reading
+from .log import InstallationLog, Interpretation, MonitorLog
 
-# The control plane is back up to this long before the test sees that it is ready.
-RETURN_DOUBT = 2.0
+# The control plane may be running for this long before the test sees that it is ready.
+RESTART_MARGIN_SECONDS = 2.0
 
 
-def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, now: float) -> Track:
-    created = reading.moment(log.revisions[0].call)
-    starts = [created, *(reading.moment(call) for call in list(log.reports))]
-    deadlines = [deadline(log, at, reading) for at in starts]
-    excuses = [excuse(absence, starts, reading) for absence in installation.absences]
+def expected_verdicts(
+    log: MonitorLog, installation: InstallationLog, interpretation: Interpretation, now: float
+) -> Track:
+    created = interpretation.effective_time(log.revisions[0].api_call)
+    period_starts = [created, *(interpretation.effective_time(call) for call in list(log.pings))]
+    deadlines = [next_ping_deadline(log, at, interpretation) for at in period_starts]
+    grace_periods = [
+        downtime_grace_period(downtime, period_starts, interpretation)
+        for downtime in installation.downtimes
+    ]
 
     def verdict_at(at: float) -> State:
-        if at < created or not log.settings_at(at, reading).enabled:
+        if at < created or not log.settings_at(at, interpretation).enabled:
             return "none"
-        last = bisect_right(starts, at) - 1
-        # History begins with the first report or the first deadline.
-        in_time: State = "up" if last > 0 else "none"
-        for absence, excused in zip(installation.absences, excuses):
-            if excused.contains(at) and starts[last] < absence.end:
-                if reading is Reading.LATE:
+        last = bisect_right(period_starts, at) - 1
+        # History starts at the first ping or the first missed deadline.
+        on_time_state: State = "up" if last > 0 else "none"
+        for downtime, grace_period in zip(installation.downtimes, grace_periods):
+            if grace_period.contains(at) and period_starts[last] < downtime.end:
+                if interpretation is Interpretation.LATE:
                     return "unknown"
-                if deadlines[last] > absence.start:
-                    return in_time
-        return in_time if at < deadlines[last] else "down"
+                if deadlines[last] > downtime.start:
+                    return on_time_state
+        return on_time_state if at < deadlines[last] else "down"
 
-    edits = [reading.moment(one.call) for one in log.revisions]
-    edges = [at for span in excuses for at in (span.start, span.end)]
+    edits = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
+    edges = [at for span in grace_periods for at in (span.start, span.end)]
     return Track.sampled(
-        (at for at in [*starts, *deadlines, *edits, *edges] if at <= now), verdict_at
+        (at for at in [*period_starts, *deadlines, *edits, *edges] if at <= now), verdict_at
     )
 
 
-def deadline(log: MonitorLog, reported_at: float, reading: Reading) -> float:
-    """An edit moves a deadline that has not passed yet, but gives the job a whole interval unless it had less."""
-    due = reported_at + log.settings_at(reported_at, reading).interval
+def next_ping_deadline(log: MonitorLog, pinged_at: float, interpretation: Interpretation) -> float:
+    """Returns the deadline for the next ping, including the grace period.
+
+    Editing the interval moves a pending deadline. A shorter interval never moves it earlier than
+    one new interval after the edit.
+    """
+    due = pinged_at + log.settings_at(pinged_at, interpretation).interval
     for revision in log.revisions[1:]:
-        at, interval = reading.moment(revision.call), revision.settings.interval
-        if reported_at < at < due + JOB_GRACE:
-            due = max(reported_at + interval, min(due, at + interval))
+        at = interpretation.effective_time(revision.api_call)
+        interval = revision.settings.interval
+        if pinged_at < at < due + JOB_GRACE:
+            due = max(pinged_at + interval, min(due, at + interval))
     return due + JOB_GRACE
 
 
-def excuse(absence: Span, reports: list[float], reading: Reading) -> Span:
-    """From the start of an absence to the next deadline: in the rhythm of the job, or counted from the return."""
-    if reading is Reading.LATE:
-        return Span(absence.start, absence.end + JOB_INTERVAL + JOB_GRACE)
-    last = max((at for at in reports if at < absence.end), default=absence.start)
-    runs = max(1, ceil((absence.end - RETURN_DOUBT - last) / JOB_INTERVAL))
-    return Span(absence.start, last + runs * JOB_INTERVAL + JOB_GRACE)
+def downtime_grace_period(
+    downtime: Span, ping_times: list[float], interpretation: Interpretation
+) -> Span:
+    """Returns the period in which missed pings are ignored because the control plane was down.
+
+    The period ends at the job's next regular deadline in the early interpretation, and one full
+    interval and grace period after the restart in the late interpretation.
+    """
+    if interpretation is Interpretation.LATE:
+        return Span(downtime.start, downtime.end + JOB_INTERVAL + JOB_GRACE)
+    last = max((at for at in ping_times if at < downtime.end), default=downtime.start)
+    runs = max(1, ceil((downtime.end - RESTART_MARGIN_SECONDS - last) / JOB_INTERVAL))
+    return Span(downtime.start, last + runs * JOB_INTERVAL + JOB_GRACE)

@@ -1,4 +1,4 @@
-"""What really happened: the requests that the targets saw, and the times of API calls, stops and starts."""
+"""Records what really happened: requests to the targets, API calls, and process restarts."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -10,21 +10,21 @@ from harness.spans import Span, State
 from .limits import DEFAULT_STALE_INTERVALS, STALE_AFTER
 
 
-class Reading(Enum):
-    """The log leaves some things open, such as the moment within an API call at which it took effect.
+class Interpretation(Enum):
+    """Resolves ambiguity in the log, such as the moment at which an API call took effect.
 
-    The truth is calculated for both extremes, and everything between them is right.
+    The ground truth is computed for both extremes, and any value between them is accepted.
     """
 
     EARLY = "early"
     LATE = "late"
 
-    def moment(self, call: Span) -> float:
-        return call.start if self is Reading.EARLY else call.end
+    def effective_time(self, call: Span) -> float:
+        return call.start if self is Interpretation.EARLY else call.end
 
 
 @dataclass(frozen=True)
-class Settings:
+class MonitorSettings:
     name: str
     labels: Mapping[str, str] = field(default_factory=dict)
     interval: float = 2
@@ -36,19 +36,19 @@ class Settings:
     warns_if_slow: bool = False
     is_job: bool = False
     enabled: bool = True
-    # `None` leaves the product's default.
+    # `None` uses the product's default.
     stale_after: float | None = STALE_AFTER
 
     @property
-    def longest_gap(self) -> float:
+    def effective_stale_after(self) -> float:
         """The time without a check after which a region has no data."""
         return self.stale_after or DEFAULT_STALE_INTERVALS * self.interval
 
 
 @dataclass(frozen=True)
 class Revision:
-    call: Span
-    settings: Settings
+    api_call: Span
+    settings: MonitorSettings
 
 
 @dataclass(frozen=True)
@@ -57,24 +57,24 @@ class Request:
 
     at: float
     region: str
-    answer: State
+    state: State
 
 
 @dataclass(frozen=True)
 class Fault:
-    """A time in which the target answers badly, to some regions or (`None`) to all."""
+    """A period in which the target fails or is slow. If `regions` is `None`, all are affected."""
 
     kind: str
     span: Span
-    answer: State
+    state: State
     regions: tuple[str, ...] | None = None
-    # Of the requests.
-    share: float = 1
+    # The fraction of requests that are affected.
+    failure_rate: float = 1
 
 
 @dataclass(frozen=True)
 class Suppression:
-    """A maintenance window or a silence. Without a label, it names the monitor."""
+    """A maintenance window or silence that matches by `label`, or by monitor name if it is `None`."""
 
     kind: Literal["maintenance", "silence"]
     span: Span
@@ -82,8 +82,8 @@ class Suppression:
 
 
 @dataclass(frozen=True)
-class Note:
-    """A line for the report of a failure."""
+class LogEntry:
+    """An action that is printed when the test fails."""
 
     span: Span
     text: str
@@ -94,29 +94,33 @@ class MonitorLog:
     revisions: list[Revision] = field(default_factory=list)
     faults: list[Fault] = field(default_factory=list)
     requests: list[Request] = field(default_factory=list)
-    # The calls of a job that the control plane accepted.
-    reports: list[Span] = field(default_factory=list)
+    # The heartbeat pings that the control plane accepted.
+    pings: list[Span] = field(default_factory=list)
     suppressions: list[Suppression] = field(default_factory=list)
     deleted: bool = False
-    notes: list[Note] = field(default_factory=list)
+    entries: list[LogEntry] = field(default_factory=list)
 
-    def settings_at(self, at: float, reading: Reading) -> Settings:
-        earlier = [one for one in self.revisions if reading.moment(one.call) <= at]
+    def settings_at(self, at: float, interpretation: Interpretation) -> MonitorSettings:
+        earlier = [
+            revision
+            for revision in self.revisions
+            if interpretation.effective_time(revision.api_call) <= at
+        ]
         return (earlier or self.revisions[:1])[-1].settings
 
-    def was_good(self, span: Span) -> bool:
-        """Whether a check or a run of the job succeeded."""
-        checks = (one.at for one in self.requests if one.answer != "down")
-        return any(map(span.contains, checks)) or any(span.overlap(call) for call in self.reports)
+    def had_success(self, span: Span) -> bool:
+        """Returns whether any check passed, or any ping was accepted, during `span`."""
+        checks = (request.at for request in self.requests if request.state != "down")
+        return any(map(span.contains, checks)) or any(span.overlap(call) for call in self.pings)
 
 
 @dataclass
 class InstallationLog:
     """The events of the installation during one round."""
 
-    # From the signal to the control plane until it is ready again.
-    absences: list[Span] = field(default_factory=list)
+    # Control plane downtimes, each from the stop signal until it is ready again.
+    downtimes: list[Span] = field(default_factory=list)
     agent_stops: list[tuple[str, Span]] = field(default_factory=list)
     # The regions whose last agent was revoked.
     revocations: dict[str, Span] = field(default_factory=dict)
-    notes: list[Note] = field(default_factory=list)
+    entries: list[LogEntry] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""Has the report of a round mailed as soon as the round is over."""
+"""Requests and reads the emailed uptime report for a round."""
 
 import csv
 import secrets
@@ -14,18 +14,20 @@ from harness.limits import REQUEST_DEADLINE
 from harness.spans import Span
 
 
-def request(installation: Installation, name: str, span: Span) -> None:
-    """Schedules know only whole days, so this puts the mail into their queue."""
+def enqueue(installation: Installation, name: str, span: Span) -> None:
+    """Inserts the email directly into the queue, because schedules only cover whole days."""
     recipient = f"{name}@example.com"
     installation.api.create("report-schedules", {"name": name, "to": [recipient]})
-    url, now = str(installation.settings["database.url"]), int(time.time() * 1000)
-    # An id begins with its time.
-    mail = UUID(int=now << 80 | secrets.randbits(80))
+    url = str(installation.settings["database.url"])
+    now = int(time.time() * 1000)
+    # As in UUIDv7, the first 48 bits of an ID are its timestamp.
+    email_id = UUID(int=now << 80 | secrets.randbits(80))
     is_sqlite = url.startswith("sqlite://")
-    literal = f"x'{mail.hex}'" if is_sqlite else f"'{mail}'"
+    id_literal = f"x'{email_id.hex}'" if is_sqlite else f"'{email_id}'"
     sql = f"""INSERT INTO report_mails (organisation_id, schedule_id, id, recipient, from_at, until_at, attempts, next_at)
-        SELECT organisation_id, id, {literal}, '{recipient}', {int(span.start * 1000)}, {int(span.end * 1000)}, 0, {now}
+        SELECT organisation_id, id, {id_literal}, '{recipient}', {int(span.start * 1000)}, {int(span.end * 1000)}, 0, {now}
         FROM report_schedules WHERE name = '{name}'"""
+
     if is_sqlite:
         with (
             closing(
@@ -38,8 +40,8 @@ def request(installation: Installation, name: str, span: Span) -> None:
         query(url, sql)
 
 
-def received(installation: Installation, name: str, span: Span) -> dict[str, History] | None:
-    """The rows of the mail's table, by target. `None` until it has arrived."""
+def read_rows(installation: Installation, name: str, span: Span) -> dict[str, History] | None:
+    """Returns the rows of the CSV attachment by target, or `None` if the email hasn't arrived."""
     for mail in list(installation.mailbox.mails):
         if f"{name}@" in mail["to"]:
             [table] = (

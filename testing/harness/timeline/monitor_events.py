@@ -1,6 +1,7 @@
-"""What people do to a monitor before, during or after one of its outages.
+"""User actions on a monitor before, during or after one of its outages.
 
-To add an event, write a function and add it to `EVENTS`. `Monitor` logs each action for the truth.
+To add an event, write a function and add it to `EVENTS`. `Monitor` records each action, so that the
+ground truth accounts for it.
 """
 
 from collections.abc import Callable, Mapping
@@ -14,7 +15,7 @@ from harness.limits import REGIONS
 from harness.spans import Span
 
 from .limits import JOB_INTERVAL, LONG_JOB_INTERVAL
-from .log import Settings, Suppression
+from .log import MonitorSettings, Suppression
 from .monitor import Monitor
 from .pace import Pace
 
@@ -22,133 +23,137 @@ PAUSE_SECONDS = (4.0, 9.0)
 
 
 @dataclass(frozen=True)
-class Scene:
+class EventContext:
     """A monitor, and the outage that an event belongs to."""
 
     monitor: Monitor
     outage: Span
-    random: Random
+    rng: Random
     pace: Pace
 
-    def edit(self, change: Callable[[Settings], Settings]) -> None:
+    def edit(self, change: Callable[[MonitorSettings], MonitorSettings]) -> None:
         with self.monitor.installation.present:
             self.monitor.edit(change(self.monitor.settings))
 
-    def label(self, name: str, value: str) -> None:
+    def set_label(self, name: str, value: str) -> None:
         self.edit(lambda old: replace(old, labels={**old.labels, name: value}))
 
 
-def nothing(_scene: Scene) -> None:
+def do_nothing(_context: EventContext) -> None:
     pass
 
 
 @dataclass(frozen=True)
-class Event:
-    # Runs at the drawn time, in a thread of its own.
-    play: Callable[[Scene], None] = nothing
+class MonitorEvent:
+    # Runs at the scheduled time, in a separate thread.
+    run: Callable[[EventContext], None] = do_nothing
     # Runs before the round begins.
-    prepare: Callable[[Scene], None] = nothing
+    prepare: Callable[[EventContext], None] = do_nothing
     # The number of regions that the monitor starts with.
     regions: int = len(REGIONS)
-    ends_monitor: bool = False
+    deletes_monitor: bool = False
 
 
-def rename(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, name=f"{old.name}-renamed"))
+def rename(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, name=f"{old.name}-renamed"))
 
 
-def relabel(scene: Scene) -> None:
-    scene.label("team", "payments")
+def relabel(context: EventContext) -> None:
+    context.set_label("team", "payments")
 
 
-def change_interval(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, interval=old.interval + 1))
+def change_interval(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, interval=old.interval + 1))
 
 
-def change_timeout(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, timeout=old.timeout - 0.05))
+def change_timeout(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, timeout=old.timeout - 0.05))
 
 
-def change_streaks(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, fail_after=3, recover_after=scene.random.choice((1, 3))))
+def change_thresholds(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, fail_after=3, recover_after=context.rng.choice((1, 3))))
 
 
-def change_quorum(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, quorum="majority" if old.quorum == "all" else "all"))
+def change_quorum(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, quorum="majority" if old.quorum == "all" else "all"))
 
 
-def take_region(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, regions=tuple(sorted(scene.random.sample(REGIONS, 2)))))
+def remove_region(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, regions=tuple(sorted(context.rng.sample(REGIONS, 2)))))
 
 
-def add_region(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, regions=REGIONS))
+def add_region(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, regions=REGIONS))
 
 
-def pause_and_resume(scene: Scene) -> None:
-    scene.edit(lambda old: replace(old, enabled=False))
-    sleep(scene.pace.draw(scene.random, PAUSE_SECONDS))
-    scene.edit(lambda old: replace(old, enabled=True))
+def pause_and_resume(context: EventContext) -> None:
+    context.edit(lambda old: replace(old, enabled=False))
+    sleep(context.pace.random_duration(context.rng, PAUSE_SECONDS))
+    context.edit(lambda old: replace(old, enabled=True))
 
 
-def delete(scene: Scene) -> None:
-    with scene.monitor.installation.present:
-        scene.monitor.delete()
+def delete(context: EventContext) -> None:
+    with context.monitor.installation.present:
+        context.monitor.delete()
 
 
 def suppress(
-    scene: Scene, kind: Literal["maintenance", "silence"], label: str | None = None
+    context: EventContext, kind: Literal["maintenance", "silence"], label: str | None = None
 ) -> None:
-    """Covers the whole outage in most cases, and otherwise its beginning or its end."""
+    """Suppresses alerts for the whole outage, or sometimes only for its first or second half."""
     whole = Span(
-        scene.outage.start - 2 * scene.pace.stretch, scene.outage.end + 10 * scene.pace.stretch
+        context.outage.start - 2 * context.pace.time_scale,
+        context.outage.end + 10 * context.pace.time_scale,
     )
-    middle = scene.outage.start + scene.outage.length / 2
-    span = scene.random.choice(
+    middle = context.outage.start + context.outage.length / 2
+    span = context.rng.choice(
         [whole, whole, whole, Span(whole.start, middle), Span(middle, whole.end)]
     )
-    scene.monitor.suppress(
-        Suppression(kind, span, (label, scene.monitor.first_name) if label else None)
+    context.monitor.suppress(
+        Suppression(kind, span, (label, context.monitor.original_name) if label else None)
     )
 
 
-def window_for_own_label(scene: Scene) -> None:
-    scene.label("rack", scene.monitor.first_name)
-    suppress(scene, "maintenance", "rack")
+def create_window_by_label(context: EventContext) -> None:
+    context.set_label("rack", context.monitor.original_name)
+    suppress(context, "maintenance", "rack")
 
 
-window = partial(suppress, kind="maintenance")
-silence = partial(suppress, kind="silence")
+create_window = partial(suppress, kind="maintenance")
+create_silence = partial(suppress, kind="silence")
 
-EVENTS: Mapping[str, Event] = {
-    "nothing": Event(),
-    "rename": Event(rename),
-    "relabel": Event(relabel),
-    "interval": Event(change_interval),
-    "timeout": Event(change_timeout),
-    "streaks": Event(change_streaks),
-    "quorum": Event(change_quorum),
-    "region-taken": Event(take_region),
-    "region-given": Event(add_region, regions=2),
-    "pause": Event(pause_and_resume),
-    "delete": Event(delete, ends_monitor=True),
-    "window": Event(prepare=window),
-    "window-rename": Event(rename, window),
-    "window-label-lost": Event(lambda scene: scene.label("rack", "other"), window_for_own_label),
-    "window-label-gained": Event(
-        lambda scene: scene.label("room", scene.monitor.first_name), partial(window, label="room")
+EVENTS: Mapping[str, MonitorEvent] = {
+    "nothing": MonitorEvent(),
+    "rename": MonitorEvent(rename),
+    "relabel": MonitorEvent(relabel),
+    "interval": MonitorEvent(change_interval),
+    "timeout": MonitorEvent(change_timeout),
+    "streaks": MonitorEvent(change_thresholds),
+    "quorum": MonitorEvent(change_quorum),
+    "region-taken": MonitorEvent(remove_region),
+    "region-given": MonitorEvent(add_region, regions=2),
+    "pause": MonitorEvent(pause_and_resume),
+    "delete": MonitorEvent(delete, deletes_monitor=True),
+    "window": MonitorEvent(prepare=create_window),
+    "window-rename": MonitorEvent(rename, create_window),
+    "window-label-lost": MonitorEvent(
+        lambda context: context.set_label("rack", "other"), create_window_by_label
     ),
-    "silence": Event(prepare=silence),
-    "silence-rename": Event(rename, silence),
+    "window-label-gained": MonitorEvent(
+        lambda context: context.set_label("room", context.monitor.original_name),
+        partial(create_window, label="room"),
+    ),
+    "silence": MonitorEvent(prepare=create_silence),
+    "silence-rename": MonitorEvent(rename, create_silence),
 }
 
-# The draw gives each of these a job of its own.
-JOB_EVENTS: Mapping[str, Event] = {
-    "longer-job-interval": Event(
-        lambda scene: scene.edit(lambda old: replace(old, interval=LONG_JOB_INTERVAL))
+# Each of these events gets a dedicated heartbeat monitor.
+JOB_EVENTS: Mapping[str, MonitorEvent] = {
+    "longer-job-interval": MonitorEvent(
+        lambda context: context.edit(lambda old: replace(old, interval=LONG_JOB_INTERVAL))
     ),
-    "shorter-job-interval": Event(
-        lambda scene: scene.edit(lambda old: replace(old, interval=JOB_INTERVAL))
+    "shorter-job-interval": MonitorEvent(
+        lambda context: context.edit(lambda old: replace(old, interval=JOB_INTERVAL))
     ),
 }
 ALL_EVENTS = {**EVENTS, **JOB_EVENTS}

@@ -4,30 +4,36 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from random import Random
 
-from .limits import QUIET_END, STALE_AFTER
+from .limits import COOLDOWN_SECONDS, STALE_AFTER
 
 
 @dataclass(frozen=True)
 class Pace:
-    """Times are in seconds."""
+    """The timing of a run, in seconds."""
 
     interval: float
     # The interval of the monitors that get short faults.
     short_fault_interval: float
-    # Multiplies the drawn durations, which are written for the fast pace.
-    stretch: float
-    # `None` leaves the product's default.
+    # Multiplies the planned durations, which are specified for the fast pace.
+    time_scale: float
+    # `None` uses the product's default.
     stale_after: float | None
-    # The time after the last outage of a round, in which all regions see the recovery.
-    quiet_end: float
+    # The wait after a round's last outage, so that all regions see the recovery.
+    cooldown: float
 
-    def draw(self, random: Random, seconds: tuple[float, float]) -> float:
-        return random.uniform(*seconds) * self.stretch
+    def random_duration(self, rng: Random, seconds: tuple[float, float]) -> float:
+        return rng.uniform(*seconds) * self.time_scale
 
 
-FAST = Pace(
-    interval=2, short_fault_interval=1, stretch=1, stale_after=STALE_AFTER, quiet_end=QUIET_END
+FAST_PACE = Pace(
+    interval=2,
+    short_fault_interval=1,
+    time_scale=1,
+    stale_after=STALE_AFTER,
+    cooldown=COOLDOWN_SECONDS,
 )
-# Stored verdicts are up to a minute old, and confirmation checks decide when alerts are sent.
-DEFAULT = Pace(interval=60, short_fault_interval=60, stretch=15, stale_after=None, quiet_end=150)
-PACES: Mapping[str, Pace] = {"fast": FAST, "default": DEFAULT}
+# Uses the product's default interval, at which alert timing depends on confirmation checks.
+DEFAULT_PACE = Pace(
+    interval=60, short_fault_interval=60, time_scale=15, stale_after=None, cooldown=150
+)
+PACES: Mapping[str, Pace] = {"fast": FAST_PACE, "default": DEFAULT_PACE}

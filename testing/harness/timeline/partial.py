@@ -1,4 +1,4 @@
-"""Targets that fail a share of their requests during a round. Promise 12 says what must follow."""
+"""Tests partial outages, in which a target fails only a fraction of its requests."""
 
 import time
 from collections.abc import Sequence
@@ -10,17 +10,17 @@ from harness.clock import sleep, to_text
 from harness.installation import Installation
 from harness.spans import Span
 
-from .limits import SETTLE_POLL
-from .log import Fault, InstallationLog, Settings
+from .limits import POLL_INTERVAL
+from .log import Fault, InstallationLog, MonitorSettings
 from .monitor import Monitor
 
-# Shares that are surely a rate within the time of the fault.
-SHARES = (1 / 3, 0.5, 0.8)
-SECONDS = 50.0
-# The first and the last failure may be this far from the ends of the fault.
-MARGIN = 12.0
-# A check near the end of a range may count on either side, in each region.
-EDGE_CHECKS = 6
+# High enough to be detected reliably before the fault ends.
+FAILURE_RATES = (1 / 3, 0.5, 0.8)
+FAULT_SECONDS = 50.0
+# Failures are random, so history isn't checked this close to the fault's start or end.
+EDGE_MARGIN_SECONDS = 12.0
+# Each region may count one check differently at each end of a range.
+CHECK_COUNT_TOLERANCE = 6
 
 
 @dataclass(frozen=True)
@@ -29,73 +29,94 @@ class PartialOutage:
     fault: Fault
 
 
-def create(installation: Installation, name: str) -> Monitor:
-    return Monitor(installation, Settings(name, interval=1, timeout=1))
+def create_monitor(installation: Installation, name: str) -> Monitor:
+    return Monitor(installation, MonitorSettings(name, interval=1, timeout=1))
 
 
-def begin(monitor: Monitor, random: Random, start: float) -> PartialOutage:
-    fault = Fault("partial", Span(start, start + SECONDS), "down", share=random.choice(SHARES))
+def start_outage(monitor: Monitor, rng: Random, start: float) -> PartialOutage:
+    fault = Fault(
+        "partial",
+        Span(start, start + FAULT_SECONDS),
+        "down",
+        failure_rate=rng.choice(FAILURE_RATES),
+    )
     monitor.log.faults = [fault]
     return PartialOutage(monitor, fault)
 
 
-def settle(outage: PartialOutage, log: InstallationLog, seconds: float) -> list[str]:
-    """Asks until the answers are right or the time is over. Then it retires the monitor."""
+def verify_and_retire(outage: PartialOutage, log: InstallationLog, seconds: float) -> list[str]:
+    """Polls until the results are correct or `seconds` have passed, then retires the monitor."""
     deadline = time.monotonic() + seconds
-    while (found := problems(outage, log)) and time.monotonic() < deadline:
-        sleep(SETTLE_POLL)
+    while (problems := find_problems(outage, log)) and time.monotonic() < deadline:
+        sleep(POLL_INTERVAL)
     outage.monitor.retire()
     return [
-        f"{outage.monitor.first_name}, {outage.fault.share:.0%} failing: {one}" for one in found
+        f"{outage.monitor.original_name}, {outage.fault.failure_rate:.0%} failing: {problem}"
+        for problem in problems
     ]
 
 
-def problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
-    monitor, span = outage.monitor, outage.fault.span
-    found = []
-    # Without checks nothing is known, and a few seconds of them cannot show a rate.
+def find_problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
+    monitor = outage.monitor
+    span = outage.fault.span
+    problems = []
+    # If an agent stopped, there may be too few checks to detect a failure rate.
     if not log.agent_stops and not log.revocations:
-        inner = span.widened(-MARGIN)
+        inner = span.widened(-EDGE_MARGIN_SECONDS)
         if up := monitor.api.history(monitor.id, inner).seconds["up"]:
-            found.append(f"history has {up:.1f} s up")
-        found += share_problems(monitor, inner)
-    if not log.agent_stops and not log.revocations and not log.absences:
+            problems.append(f"history has {up:.1f} s up")
+        problems += check_failure_counts(monitor, inner)
+
+    if not log.agent_stops and not log.revocations and not log.downtimes:
         received = list(monitor.installation.notifications.values())
-        found += notification_problems(
-            notifications_of(monitor.id, monitor.first_name, received), span
+        problems += check_notifications(
+            monitor_notifications(monitor.id, monitor.original_name, received), span
         )
-    return found
+    return problems
 
 
-def notifications_of(
+def monitor_notifications(
     monitor_id: str, name: str, received: Sequence[Notification]
 ) -> list[tuple[float, str]]:
-    """The time and type of each message about the monitor. The update that adds it to a group counts as an opening."""
-    found = []
-    alerts: set[str] = set()
-    for one in sorted(received, key=lambda notification: notification.arrived_at):
-        if one.monitor == monitor_id or name in one.members:
-            has_joined = one.group and one.type == "incident.widened" and one.incident not in alerts
-            found.append((one.arrived_at, "incident.opened" if has_joined else one.type))
-            alerts.add(one.incident)
-    return found
+    """Returns the arrival time and type of each notification about the monitor.
+
+    The update that adds the monitor to a group is returned as `incident.opened`.
+    """
+    matches = []
+    seen_incidents: set[str] = set()
+    for notification in sorted(received, key=lambda notification: notification.arrived_at):
+        if notification.monitor == monitor_id or name in notification.members:
+            has_joined = (
+                notification.group
+                and notification.type == "incident.widened"
+                and notification.incident not in seen_incidents
+            )
+            matches.append(
+                (notification.arrived_at, "incident.opened" if has_joined else notification.type)
+            )
+            seen_incidents.add(notification.incident)
+    return matches
 
 
-def share_problems(monitor: Monitor, span: Span) -> list[str]:
+def check_failure_counts(monitor: Monitor, span: Span) -> list[str]:
     query = f"history?monitor={monitor.id}&from={to_text(span.start)}&to={to_text(span.end)}"
     checks = monitor.api.call("GET", query)["items"][0].get("checks")
     if checks is None:
         return ["the history has no share of good checks"]
-    failed = sum(one.answer == "down" for one in monitor.log.requests if span.contains(one.at))
+    failed = sum(
+        request.state == "down" for request in monitor.log.requests if span.contains(request.at)
+    )
     # The target also saw confirmation checks, which history leaves out.
-    is_right = (
-        0 < checks["failed"] <= failed + EDGE_CHECKS
+    is_correct = (
+        0 < checks["failed"] <= failed + CHECK_COUNT_TOLERANCE
         and abs(checks["total"] - 3 * span.length) <= span.length
     )
-    return [] if is_right else [f"history has the checks {checks}, and the target failed {failed}"]
+    return (
+        [] if is_correct else [f"history has the checks {checks}, and the target failed {failed}"]
+    )
 
 
-def notification_problems(notifications: Sequence[tuple[float, str]], span: Span) -> list[str]:
+def check_notifications(notifications: Sequence[tuple[float, str]], span: Span) -> list[str]:
     during = [kind for at, kind in notifications if at < span.end]
     if not 1 <= during.count("incident.opened") <= 2 or "incident.resolved" in during:
         return [f"the notifications during the fault are {during}"]

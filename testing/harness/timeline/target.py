@@ -1,4 +1,4 @@
-"""The target of a monitor."""
+"""The simulated HTTP service that a monitor checks."""
 
 import asyncio
 import time
@@ -8,25 +8,27 @@ from random import Random
 from harness.http_servers import Handler
 from harness.spans import State
 
-from .limits import SLOW_ANSWER
+from .limits import SLOW_RESPONSE_TIME
 from .log import MonitorLog, Request
 
 
-def target(log: MonitorLog) -> Handler:
-    """Answers as the faults in the log say, and adds each check to the log."""
-    chance = Random(0)
+def target_handler(log: MonitorLog) -> Handler:
+    """Returns a handler that simulates the faults in `log`, and records each request there."""
+    rng = Random(0)
 
     async def handle(headers: Mapping[str, str], _body: bytes) -> int:
         now = time.time()
         _monitor, region, _slot = headers["x-hyperverge-check"].split("/")
-        answer: State = "up"
+        state: State = "up"
         for fault in log.faults:
-            is_hit = fault.span.contains(now) and (fault.regions is None or region in fault.regions)
-            if is_hit and chance.random() < fault.share:
-                answer = fault.answer
-        log.requests.append(Request(now, region, answer))
-        if answer == "degraded":
-            await asyncio.sleep(SLOW_ANSWER)
-        return 500 if answer == "down" else 200
+            is_affected = fault.span.contains(now) and (
+                fault.regions is None or region in fault.regions
+            )
+            if is_affected and rng.random() < fault.failure_rate:
+                state = fault.state
+        log.requests.append(Request(now, region, state))
+        if state == "degraded":
+            await asyncio.sleep(SLOW_RESPONSE_TIME)
+        return 500 if state == "down" else 200
 
     return handle

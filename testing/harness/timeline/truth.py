@@ -1,4 +1,4 @@
-"""What every place must say about one monitor in one round: its history and its outages."""
+"""The history and outages that the product must report for one monitor in one round."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -7,27 +7,27 @@ from itertools import pairwise
 from harness.spans import Bounds, Span, State, Track, split
 
 from . import check_truth, job_truth
-from .limits import JOB_PRECISION, TOLERANCE
-from .log import InstallationLog, MonitorLog, Reading
+from .limits import JOB_TOLERANCE_INTERVAL, TOLERANCE_INTERVALS
+from .log import InstallationLog, Interpretation, MonitorLog
 
 # The time that a result may need to reach the control plane and open an incident.
-DELIVERY = 3.0
+DELIVERY_DELAY = 3.0
 
 
 @dataclass(frozen=True)
 class Outage:
-    """A time in which the monitor was down, in at least one reading."""
+    """A period in which the monitor was down, in at least one interpretation of the log."""
 
     span: Span
     length: Bounds
-    # It lasted so long that it must have an incident.
-    is_certain: bool
-    # It has one beginning and one end, so its incident has the same length. An outage that fades into
-    # `unknown`, or drops below the quorum while the target still fails, is not distinct.
-    is_distinct: bool
+    # Whether the outage lasted long enough that an incident must have opened.
+    requires_incident: bool
+    # Whether the outage has a single start and end, which its incident must match. False if the
+    # verdict becomes `unknown`, or the quorum is lost while the target is still failing.
+    has_clear_bounds: bool
 
 
-class Truth:
+class GroundTruth:
     def __init__(
         self,
         log: MonitorLog,
@@ -36,78 +36,106 @@ class Truth:
         stalls: Sequence[Span],
         now: float,
     ) -> None:
-        self.log, self.installation, self.span = log, installation, span
+        self.log = log
+        self.installation = installation
+        self.span = span
         self.is_job = log.revisions[0].settings.is_job
         self.interval = (
-            JOB_PRECISION if self.is_job else max(one.settings.interval for one in log.revisions)
+            JOB_TOLERANCE_INTERVAL
+            if self.is_job
+            else max(revision.settings.interval for revision in log.revisions)
         )
-        self.stalled = sum(stall.overlap(span) for stall in stalls)
-        self.tolerance = TOLERANCE * self.interval + self.stalled
-        calculate = job_truth.verdicts if self.is_job else check_truth.verdicts
-        self.verdicts = [calculate(log, installation, reading, now) for reading in Reading]
-        self.history = [self.with_maintenance(*pair) for pair in zip(self.verdicts, Reading)]
+        self.stalled_seconds = sum(stall.overlap(span) for stall in stalls)
+        self.tolerance = TOLERANCE_INTERVALS * self.interval + self.stalled_seconds
+        calculate = job_truth.expected_verdicts if self.is_job else check_truth.expected_verdicts
+        self.verdicts = [
+            calculate(log, installation, interpretation, now) for interpretation in Interpretation
+        ]
+        self.history = [self.with_maintenance(*pair) for pair in zip(self.verdicts, Interpretation)]
         self.outages = self.find_outages()
 
     def sections(self) -> list[Span]:
-        """The round, cut between the faults, so that the errors of two outages cannot cancel out."""
+        """Splits the round between faults, so that the errors of two outages can't cancel out."""
         return split(
             self.span,
-            ((one.span.end + other.span.start) / 2 for one, other in pairwise(self.log.faults)),
+            (
+                (earlier.span.end + later.span.start) / 2
+                for earlier, later in pairwise(self.log.faults)
+            ),
         )
 
-    def is_suppressed(self, at: float, reading: Reading, kinds: Sequence[str]) -> bool:
-        labels = self.log.settings_at(at, reading).labels.items()
+    def is_suppressed(
+        self, at: float, interpretation: Interpretation, kinds: Sequence[str]
+    ) -> bool:
+        labels = self.log.settings_at(at, interpretation).labels.items()
         return any(
-            one.kind in kinds
-            and one.span.contains(at)
-            and (one.label is None or one.label in labels)
-            for one in self.log.suppressions
+            suppression.kind in kinds
+            and suppression.span.contains(at)
+            and (suppression.label is None or suppression.label in labels)
+            for suppression in self.log.suppressions
         )
 
-    def suppression_edges(self, reading: Reading) -> list[float]:
-        edits = [reading.moment(one.call) for one in self.log.revisions]
+    def suppression_change_times(self, interpretation: Interpretation) -> list[float]:
+        edits = [
+            interpretation.effective_time(revision.api_call) for revision in self.log.revisions
+        ]
         return [
             *edits,
-            *(at for one in self.log.suppressions for at in (one.span.start, one.span.end)),
+            *(
+                at
+                for suppression in self.log.suppressions
+                for at in (suppression.span.start, suppression.span.end)
+            ),
         ]
 
     def suppressed_during(self, span: Span) -> set[bool]:
         """`{True}` if notifications were suppressed all the time, `{False}` if they never were."""
         return {
-            self.is_suppressed(piece.start, reading, ("maintenance", "silence"))
-            for reading in Reading
-            for piece in split(span, self.suppression_edges(reading))
+            self.is_suppressed(piece.start, interpretation, ("maintenance", "silence"))
+            for interpretation in Interpretation
+            for piece in split(span, self.suppression_change_times(interpretation))
         }
 
-    def with_maintenance(self, verdicts: Track, reading: Reading) -> Track:
+    def with_maintenance(self, verdicts: Track, interpretation: Interpretation) -> Track:
         def state_at(at: float) -> State:
             state = verdicts.at(at)
             return (
                 "maintenance"
-                if state != "none" and self.is_suppressed(at, reading, ("maintenance",))
+                if state != "none" and self.is_suppressed(at, interpretation, ("maintenance",))
                 else state
             )
 
-        return Track.sampled([*verdicts.times, *self.suppression_edges(reading)], state_at)
+        return Track.sampled(
+            [*verdicts.times, *self.suppression_change_times(interpretation)], state_at
+        )
 
     def find_outages(self) -> list[Outage]:
         def any_down(at: float) -> State:
             return "down" if any(track.at(at) == "down" for track in self.verdicts) else "up"
 
-        possible = Track.sampled((at for track in self.verdicts for at in track.times), any_down)
+        possibly_down = Track.sampled(
+            (at for track in self.verdicts for at in track.times), any_down
+        )
         outages: list[Outage] = []
-        for span in possible.spans("down", self.span):
-            readings = [track.spans("down", span) for track in self.verdicts]
-            lengths = [sum(piece.length for piece in pieces) for pieces in readings]
+        for span in possibly_down.spans("down", self.span):
+            down_spans = [track.spans("down", span) for track in self.verdicts]
+            lengths = [sum(piece.length for piece in pieces) for pieces in down_spans]
             # The incident of an outage without a clear end may still be open when the next one begins.
             starts_clearly = not outages or self.ends_clearly(outages[-1].span)
-            is_whole = all(len(pieces) == 1 for pieces in readings)
-            is_distinct = (
-                starts_clearly and is_whole and self.ends_clearly(span) and not self.is_lost(span)
+            is_contiguous = all(len(pieces) == 1 for pieces in down_spans)
+            has_clear_bounds = (
+                starts_clearly
+                and is_contiguous
+                and self.ends_clearly(span)
+                and not self.results_may_be_lost(span)
             )
-            is_certain = min(lengths) >= self.time_to_notice(span) and not self.is_lost(span)
+            requires_incident = min(lengths) >= self.detection_time(
+                span
+            ) and not self.results_may_be_lost(span)
             outages.append(
-                Outage(span, Bounds(min(lengths), max(lengths)), is_certain, is_distinct)
+                Outage(
+                    span, Bounds(min(lengths), max(lengths)), requires_incident, has_clear_bounds
+                )
             )
         return outages
 
@@ -116,6 +144,7 @@ class Truth:
             return False
         if all(track.at(outage.end) == "none" for track in self.verdicts):
             return True
+
         # While a region has no data, the monitor is `unknown` until all the others have seen the recovery.
         ends = [
             (track, piece.end)
@@ -134,17 +163,21 @@ class Truth:
             and not any(fault.span.contains(outage.end) for fault in self.log.faults)
         )
 
-    def is_lost(self, outage: Span) -> bool:
+    def results_may_be_lost(self, outage: Span) -> bool:
         """Whether the monitor may have been deleted before the results of the outage arrived."""
-        deleted_at = self.log.revisions[-1].call.end
-        notified_by = min(outage.end + self.tolerance + DELIVERY, deleted_at)
+        deleted_at = self.log.revisions[-1].api_call.end
+        notified_by = min(outage.end + self.tolerance + DELIVERY_DELAY, deleted_at)
         return self.log.deleted and any(
-            one.start < notified_by for one in self.installation.absences
+            downtime.start < notified_by for downtime in self.installation.downtimes
         )
 
-    def time_to_notice(self, outage: Span) -> float:
+    def detection_time(self, outage: Span) -> float:
         if self.is_job:
-            return DELIVERY + self.stalled
-        streak = max(one.settings.fail_after for one in self.log.revisions) * self.interval
+            return DELIVERY_DELAY + self.stalled_seconds
+        confirmation_seconds = (
+            max(revision.settings.fail_after for revision in self.log.revisions) * self.interval
+        )
         is_cut_short = self.verdicts[0].at(outage.end) != "up"
-        return streak + (DELIVERY if is_cut_short else 1.0) + self.stalled
+        return (
+            confirmation_seconds + (DELIVERY_DELAY if is_cut_short else 1.0) + self.stalled_seconds
+        )

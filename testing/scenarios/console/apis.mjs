@@ -1,35 +1,36 @@
-// Monitors an API from the console: a pasted curl command, OAuth 2, GraphQL, and the chart of measurements.
+// Tests API monitoring in the console: curl import, OAuth 2, GraphQL and custom measurements.
 import assert from "node:assert/strict";
-import { BASE, WITHIN, finish, inspectBothSizes, open } from "./browser.mjs";
+import { BASE, WAIT_OPTIONS, finishTest, auditBothViewports, signInAsOwner } from "./browser.mjs";
 import {
-  check,
+  runCheckAndExpect,
   createMonitor,
   fillFields,
-  fillMonitor,
-  refusalOf,
+  fillNewMonitorForm,
+  fieldError,
   removeMonitor,
   saveMonitor,
-  serve,
-  unfold,
+  startJsonServer,
+  expandSection,
 } from "./monitor-form.mjs";
 
 const CLIENT_SECRET = "secret-of-the-test-client";
 const TOKEN = "token-of-the-test-client";
-const SEARCH = '{"text":"café!"}';
+const SEARCH_BODY = '{"text":"café!"}';
 
-async function pasteCurl(page) {
-  const origin = await serve(({ method, headers, body }) =>
-    method === "POST" && headers["x-shop"] === "<b>north</b>" && body === SEARCH ? {} : null,
+async function importCurlCommand(page) {
+  const origin = await startJsonServer(({ method, headers, body }) =>
+    method === "POST" && headers["x-shop"] === "<b>north</b>" && body === SEARCH_BODY ? {} : null,
   );
-  await fillMonitor(page, { Labels: "team:shop" });
+  await fillNewMonitorForm(page, { Labels: "team:shop" });
   await page.getByText("Import from a curl command").click();
-  const fill = async (command) => {
+  const importCommand = async (command) => {
     await page.getByLabel("curl command").fill(command);
     await page.getByRole("button", { name: "Import command" }).click();
   };
-  await fill("curl 'unclosed");
-  await page.locator(".action").getByRole("alert").waitFor(WITHIN);
-  await fill(
+  await importCommand("curl 'unclosed");
+  await page.locator(".action").getByRole("alert").waitFor(WAIT_OPTIONS);
+
+  await importCommand(
     [
       `curl '${origin}/search'`,
       "-H 'content-type: application/json'",
@@ -38,34 +39,36 @@ async function pasteCurl(page) {
       `--data-raw $'{"text":"café\\u0021"}'`,
     ].join(" \\\n  "),
   );
-  await page.getByText(/Not imported: .*if-none-match/i).waitFor(WITHIN);
+  await page.getByText(/Not imported: .*if-none-match/i).waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByLabel("Target").inputValue(), `${origin}/search`);
   assert.equal(await page.getByLabel("Method").inputValue(), "POST");
-  await page.getByRole("button", { name: "Remove team:shop" }).waitFor(WITHIN);
-  await inspectBothSizes(page, "curl");
+  await page.getByRole("button", { name: "Remove team:shop" }).waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "curl");
   await createMonitor(page);
 }
 
-async function useOAuth(page) {
-  const basic = `Basic ${btoa(`monitor:${CLIENT_SECRET}`)}`;
-  const login = await serve(({ headers, body }) => {
+async function monitorWithOAuth(page) {
+  const basicAuth = `Basic ${btoa(`monitor:${CLIENT_SECRET}`)}`;
+  const tokenServer = await startJsonServer(({ headers, body }) => {
     const form = new URLSearchParams(body);
-    const isClient =
-      headers.authorization === basic &&
+    const isValidClient =
+      headers.authorization === basicAuth &&
       form.get("scope") === "orders.read stock.read" &&
       form.get("audience") === "orders";
-    return isClient ? { access_token: TOKEN, token_type: "Bearer", expires_in: 600 } : null;
+    return isValidClient ? { access_token: TOKEN, token_type: "Bearer", expires_in: 600 } : null;
   });
-  const isRight = ({ headers, body }) =>
+  const isValidRequest = ({ headers, body }) =>
     headers.authorization === `Bearer ${TOKEN}` &&
     headers["content-type"] === "application/json" &&
-    body === SEARCH;
-  const api = await serve((request) => (isRight(request) ? { state: "ready" } : null));
-  await fillMonitor(page, {
+    body === SEARCH_BODY;
+  const api = await startJsonServer((request) =>
+    isValidRequest(request) ? { state: "ready" } : null,
+  );
+  await fillNewMonitorForm(page, {
     Target: api,
     Title: "Orders (EU) – Search",
     Method: "POST",
-    Body: SEARCH,
+    Body: SEARCH_BODY,
     "Auth type": "oauth2",
     "Token URL": "no where",
     "Client ID": "monitor",
@@ -74,17 +77,18 @@ async function useOAuth(page) {
     Audience: "orders",
   });
   assert.equal(await page.getByLabel("Client secret").getAttribute("type"), "password");
+
   await page.getByRole("button", { name: "Create monitor" }).click();
-  assert.match(await refusalOf(page, "Token URL"), /whitespace/);
-  await page.locator(".refused input:focus").waitFor(WITHIN);
-  await inspectBothSizes(page, "oauth");
-  await fillFields(page, { "Token URL": `${login}/token` });
+  assert.match(await fieldError(page, "Token URL"), /whitespace/);
+  await page.locator(".refused input:focus").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "oauth");
+  await fillFields(page, { "Token URL": `${tokenServer}/token` });
   await createMonitor(page);
 
-  // The form does not show the stored secret, and a change of another field keeps it.
+  // The stored secret is redacted in the form, and must survive an edit to another field.
   await page.getByRole("link", { name: "Edit" }).click();
   assert.equal(await page.getByLabel("Client secret").inputValue(), "__redacted__");
-  await check(page, "Test passed.");
+  await runCheckAndExpect(page, "Test passed.");
   await page.getByRole("button", { name: '"ready"' }).click();
   await fillFields(page, { Labels: "team:orders" });
   const orders = await saveMonitor(page);
@@ -92,23 +96,25 @@ async function useOAuth(page) {
     [orders.name, orders.assert, orders.labels],
     ["orders-eu-search", ['response.json().state == "ready"'], { team: "orders" }],
   );
-  await check(page, "Check passed.");
+  await runCheckAndExpect(page, "Check passed.");
 
   await page.goto(`${BASE}/ui/monitors/new?clone=${orders.id}`);
-  await fillFields(page, { Target: login });
+  await fillFields(page, { Target: tokenServer });
   await page.getByRole("button", { name: "Create monitor" }).click();
-  assert.match(await refusalOf(page, "Client secret"), /must be re-entered/);
+  assert.match(await fieldError(page, "Client secret"), /must be re-entered/);
+
   await fillFields(page, { Target: `${api}/stock` });
   await createMonitor(page);
   await removeMonitor(page, orders);
 }
 
 async function queryGraphql(page) {
-  const api = await serve(({ body }) =>
+  const api = await startJsonServer(({ body }) =>
     JSON.parse(body).variables.id === 7 ? { data: { order: 7 } } : null,
   );
-  await fillMonitor(page, { Target: api, Name: "graph" });
-  for (const section of ["GraphQL", "Advanced assertions"]) await unfold(page, section);
+  await fillNewMonitorForm(page, { Target: api, Name: "graph" });
+  for (const section of ["GraphQL", "Advanced assertions"]) await expandSection(page, section);
+
   await fillFields(page, {
     Query: "{ order }",
     Variables: '{"id": 7}',
@@ -116,21 +122,25 @@ async function queryGraphql(page) {
     "JSON Schema \\(degraded": '{"requried": []}',
   });
   await createMonitor(page);
-  await page.getByRole("alert").getByText("did you mean `required`").waitFor(WITHIN);
-  await inspectBothSizes(page, "saved-with-warnings");
-  await page.getByRole("region", { name: "Checks" }).getByRole("button").first().click(WITHIN);
-  await page.getByText("First body byte").waitFor(WITHIN);
+  await page.getByRole("alert").getByText("did you mean `required`").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "saved-with-warnings");
+  await page
+    .getByRole("region", { name: "Checks" })
+    .getByRole("button")
+    .first()
+    .click(WAIT_OPTIONS);
+  await page.getByText("First body byte").waitFor(WAIT_OPTIONS);
 }
 
-async function measure(page) {
-  const api = await serve(() => ({ waiting: 42 }));
-  const numbers = {
+async function chartMeasurements(page) {
+  const api = await startJsonServer(() => ({ waiting: 42 }));
+  const measurementFields = {
     "Measurement 1: key": "waiting",
     "Measurement 1: value": "response.json().waiting",
     "Measurement 2: key": "absent",
     "Measurement 2: value": "response.json().absent",
   };
-  await fillMonitor(page, { Target: api, Name: "queue", ...numbers });
+  await fillNewMonitorForm(page, { Target: api, Name: "queue", ...measurementFields });
   await createMonitor(page);
   const card = page.locator(".card", { hasText: "Measurements" });
   for (const range of ["7d", "24h", "1h"]) {
@@ -139,15 +149,15 @@ async function measure(page) {
       .getByRole("img", { name: "waiting: constant at 42" })
       .locator("path[d^=M]")
       .first()
-      .waitFor({ state: "attached", ...WITHIN });
+      .waitFor({ state: "attached", ...WAIT_OPTIONS });
   }
-  await card.getByRole("img", { name: "absent: no data" }).waitFor(WITHIN);
-  await inspectBothSizes(page, "measurements");
+  await card.getByRole("img", { name: "absent: no data" }).waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "measurements");
 }
 
-const page = await open();
-await pasteCurl(page);
-await useOAuth(page);
+const page = await signInAsOwner();
+await importCurlCommand(page);
+await monitorWithOAuth(page);
 await queryGraphql(page);
-await measure(page);
-await finish();
+await chartMeasurements(page);
+await finishTest();

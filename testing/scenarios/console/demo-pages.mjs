@@ -1,10 +1,10 @@
-// Opens every page of the demo's console. Each shows something of the shop, and no card says that it has nothing.
+// Opens every console page of the demo, and checks that it has sample data and no empty cards.
 import assert from "node:assert/strict";
-import { BASE, WITHIN, finish, open } from "./browser.mjs";
+import { BASE, WAIT_OPTIONS, finishTest, signInAsOwner } from "./browser.mjs";
 
 const { REPORT, STATUS } = process.env;
-/** What each page of the navigation shows, and each of its parts. */
-const PAGES = {
+/** The text expected on each page and tab, by path. */
+const EXPECTED_TEXT_BY_PATH = {
   "/": ["checkout", "orders-api", "purchase", "backup"],
   "/incidents": ["payments-api", "invoices", "backup"],
   "/objectives": ["Customers can check out", "Search response time"],
@@ -28,7 +28,7 @@ const PAGES = {
   "/settings?part=audit": ["developer@example.com"],
   "/settings?part=disk": ["Size"],
 };
-/** A monitor, the end of a page's address, what it shows, and what is true of a new monitor although a card is empty. */
+/** Each entry is [monitor name, path suffix, expected text, allowed empty-state messages]. */
 const MONITOR_PAGES = [
   ["checkout", "", ["Response time by region", "(generated)"]],
   ["checkout", "/edit", ["Save"]],
@@ -39,45 +39,48 @@ const MONITOR_PAGES = [
   ["backup", "", ["Failed with exit code 1"]],
 ];
 
-const page = await open();
+const page = await signInAsOwner();
 const main = page.locator("main");
 
-async function requireContent(address, texts, accepted = []) {
+async function requireContent(path, texts, allowedEmptyStates = []) {
   try {
     for (const text of [...texts, "is generated sample data"])
-      await main.getByText(text).filter({ visible: true }).first().waitFor(WITHIN);
-    const isFull = (allowed) =>
+      await main.getByText(text).filter({ visible: true }).first().waitFor(WAIT_OPTIONS);
+    const hasNoUnexpectedEmptyCards = (allowed) =>
       [...document.querySelectorAll("main .nothing")].every((card) =>
         allowed.includes(card.textContent),
       );
-    await page.waitForFunction(isFull, accepted, WITHIN);
+    await page.waitForFunction(hasNoUnexpectedEmptyCards, allowedEmptyStates, WAIT_OPTIONS);
   } catch (error) {
     const empty = JSON.stringify(await main.locator(".nothing").allTextContents());
     throw new Error(
-      `${address} lacks one of ${texts}, or has the empty cards ${empty}:\n${await main.innerText()}`,
+      `${path} lacks one of ${texts}, or has the empty cards ${empty}:\n${await main.innerText()}`,
       { cause: error },
     );
   }
 }
 
-const navigation = await page
+const navigationPaths = await page
   .locator("nav > a")
   .evaluateAll((links) => links.map((link) => link.pathname.slice("/ui".length)));
 assert.deepEqual(
-  navigation.filter((address) => !PAGES[address]),
+  navigationPaths.filter((path) => !EXPECTED_TEXT_BY_PATH[path]),
   [],
   "the demo must fill each new page",
 );
-for (const [address, texts] of Object.entries(PAGES)) {
-  await page.goto(`${BASE}/ui${address}`);
-  await requireContent(address, texts);
+for (const [path, texts] of Object.entries(EXPECTED_TEXT_BY_PATH)) {
+  await page.goto(`${BASE}/ui${path}`);
+  await requireContent(path, texts);
   const tabs = await main
     .getByRole("group", { name: "Section", exact: true })
     .getByRole("button")
     .count();
-  const known = Object.keys(PAGES).filter((other) => other.split("?")[0] === address.split("?")[0]);
-  assert.ok(tabs <= known.length, `the demo must fill each part of ${address}`);
+  const coveredTabs = Object.keys(EXPECTED_TEXT_BY_PATH).filter(
+    (other) => other.split("?")[0] === path.split("?")[0],
+  );
+  assert.ok(tabs <= coveredTabs.length, `the demo must fill each part of ${path}`);
 }
+
 await page.goto(`${BASE}/ui/`);
 const links = new Map();
 for (const [name] of MONITOR_PAGES)
@@ -86,15 +89,15 @@ for (const [name] of MONITOR_PAGES)
     await main
       .locator('a[href*="/ui/monitors/"]', { hasText: name })
       .first()
-      .getAttribute("href", WITHIN),
+      .getAttribute("href", WAIT_OPTIONS),
   );
-for (const [name, end, texts, accepted] of MONITOR_PAGES) {
-  await page.goto(`${BASE}${links.get(name).split("?")[0]}${end}`);
-  await requireContent(`${name}${end}`, texts, accepted);
+for (const [name, suffix, texts, allowedEmptyStates] of MONITOR_PAGES) {
+  await page.goto(`${BASE}${links.get(name).split("?")[0]}${suffix}`);
+  await requireContent(`${name}${suffix}`, texts, allowedEmptyStates);
 }
 
 await page.goto(`${BASE}/ui/incidents`);
-await main.getByRole("link", { name: /invoices.*\(generated\)/ }).click(WITHIN);
+await main.getByRole("link", { name: /invoices.*\(generated\)/ }).click(WAIT_OPTIONS);
 await requireContent("a generated incident", [
   "Status by region",
   "Elevated error rates",
@@ -105,8 +108,9 @@ await requireContent("a generated incident", [
 await page.goto(REPORT);
 const report = page.frameLocator("main iframe");
 for (const text of ["Example Shop (demo)", "Customers can check out", /^Time to recover$/])
-  await report.getByText(text).first().waitFor(WITHIN);
+  await report.getByText(text).first().waitFor(WAIT_OPTIONS);
+
 await page.goto(STATUS);
 for (const text of ["Example Shop (demo)", "Card payments", "Elevated error rates"])
-  await page.getByText(text).filter({ visible: true }).first().waitFor(WITHIN);
-await finish();
+  await page.getByText(text).filter({ visible: true }).first().waitFor(WAIT_OPTIONS);
+await finishTest();

@@ -1,20 +1,32 @@
-// Ctrl K leads to each kind of resource, and to pages by the words that people type.
+// Checks that the Ctrl+K search finds every kind of resource, and pages by common keywords.
 import assert from "node:assert/strict";
-import { BASE, REFUSALS, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { call } from "./steps.mjs";
+import {
+  BASE,
+  expectedErrorStatuses,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  signInAsOwner,
+  inviteAndSignIn,
+} from "./browser.mjs";
+import { callApi } from "./steps.mjs";
 
-/** The API lists this many at once. */
+/** The API's maximum page size. */
 const PAGE_SIZE = 200;
 const ends_at = new Date(Date.now() + 3_600_000).toISOString();
 const matchers = { monitors: ["orders"] };
 
-const monitor = await call("POST", "/monitors", { name: "orders", target: BASE, enabled: false });
-await call("POST", "/monitors", { name: "orders-api", target: BASE, enabled: false });
-const hook = { kind: "webhook", config: { url: `${BASE}/health` }, enabled: false };
-/** The name of each resource that is a row of a list, and its id. */
-const rows = new Map();
+const monitor = await callApi("POST", "/monitors", {
+  name: "orders",
+  target: BASE,
+  enabled: false,
+});
+await callApi("POST", "/monitors", { name: "orders-api", target: BASE, enabled: false });
+const webhookFields = { kind: "webhook", config: { url: `${BASE}/health` }, enabled: false };
+/** Maps a search query to the ID of the list row that it must find. */
+const rowIdsByQuery = new Map();
 for (const [path, body] of Object.entries({
-  channels: { name: "pager", ...hook },
+  channels: { name: "pager", ...webhookFields },
   routes: { name: "night-shift", channels: ["pager"] },
   silences: { comment: "Moving the racks", matchers, ends_at },
   "maintenance-windows": { name: "Kernel update", matchers, ends_at },
@@ -24,46 +36,48 @@ for (const [path, body] of Object.entries({
   secrets: { name: "SHOP_KEY", hosts: ["example.com"], value: "a value of many letters" },
   "api-tokens": { name: "deploy-robot", role: "viewer" },
 }))
-  rows.set(body.name ?? body.comment, (await call("POST", `/${path}`, body)).id);
-const [agent] = (await call("GET", "/agents")).items;
-const me = await call("GET", "/me");
-rows.set(`agent ${agent.host_name}`, agent.id).set(me.email, me.id);
+  rowIdsByQuery.set(body.name ?? body.comment, (await callApi("POST", `/${path}`, body)).id);
 
-async function ask(page, text) {
+const [agent] = (await callApi("GET", "/agents")).items;
+const me = await callApi("GET", "/me");
+rowIdsByQuery.set(`agent ${agent.host_name}`, agent.id).set(me.email, me.id);
+
+async function openSearch(page, text) {
   await page.keyboard.press("Control+k");
   await page.getByRole("dialog").waitFor();
   await page.keyboard.type(text);
 }
 
-/** Enter follows the last letter at once, before any list has arrived. */
-async function find(page, text, address) {
-  await ask(page, text);
+/** Presses Enter before the results have loaded, and waits for the expected navigation. */
+async function searchAndOpen(page, text, expectedPath) {
+  await openSearch(page, text);
   await page.keyboard.press("Enter");
-  await page.waitForURL((url) => url.href.endsWith(address), WITHIN);
+  await page.waitForURL((url) => url.href.endsWith(expectedPath), WAIT_OPTIONS);
 }
 
-const page = await open();
-for (const [name, id] of rows) {
-  await find(page, name, `#${id}`);
+const page = await signInAsOwner();
+for (const [name, id] of rowIdsByQuery) {
+  await searchAndOpen(page, name, `#${id}`);
   await page
     .waitForFunction(
-      (wanted) => {
+      (rowId) => {
         const { top, bottom } = document.activeElement.getBoundingClientRect();
         return (
-          document.activeElement.matches(`[id="${wanted}"][data-target]`) &&
+          document.activeElement.matches(`[id="${rowId}"][data-target]`) &&
           bottom > 0 &&
           top < innerHeight
         );
       },
       id,
-      WITHIN,
+      WAIT_OPTIONS,
     )
     .catch((cause) => assert.fail(`the row of ${name} is not shown: ${cause}`));
 }
-await inspectBothSizes(page, "found-row");
-await find(page, "orders", `/ui/monitors/${monitor.id}`);
+await auditBothViewports(page, "found-row");
+await searchAndOpen(page, "orders", `/ui/monitors/${monitor.id}`);
 
-// A feature's usual name focuses its field, even in a collapsed section. The first three edit the current monitor.
+// Searching for a setting focuses its field, even in a collapsed section. The first three queries
+// open the current monitor's form.
 for (const [text, form, field] of [
   ["retry", `/monitors/${monitor.id}/edit`, "policy.fail_after"],
   ["mTLS", `/monitors/${monitor.id}/edit`, "tls.certificate"],
@@ -74,20 +88,21 @@ for (const [text, form, field] of [
   ["escalation", "/notifications?add=route", "escalate"],
   ["send resolved", "/notifications?add=channel", "send_resolved"],
 ]) {
-  await find(page, text, `/ui${form}#field-${field}`);
-  await page.locator(`[data-field="${field}"][data-target] :focus`).waitFor(WITHIN);
+  await searchAndOpen(page, text, `/ui${form}#field-${field}`);
+  await page.locator(`[data-field="${field}"][data-target] :focus`).waitFor(WAIT_OPTIONS);
 }
+
 // Any key stops the page from scrolling to the field, which would move it during the inspection.
 await page.keyboard.press("Shift");
-await inspectBothSizes(page, "found-setting");
+await auditBothViewports(page, "found-setting");
 
-await find(page, agent.region, `/ui/regions/${agent.region}`);
-await find(page, "Slack", "/ui/notifications");
-await find(page, "invite", "/ui/settings?part=people");
-await find(page, "SSO", "/ui/manual/guides/single-sign-on");
+await searchAndOpen(page, agent.region, `/ui/regions/${agent.region}`);
+await searchAndOpen(page, "Slack", "/ui/notifications");
+await searchAndOpen(page, "invite", "/ui/settings?part=people");
+await searchAndOpen(page, "SSO", "/ui/manual/guides/single-sign-on");
 
-// A dialog's close event comes in a later task, and a busy browser handles the next key first.
-await ask(page, "orders");
+// Reopen the search before the previous dialog's close event fires, as happens in a busy browser.
+await openSearch(page, "orders");
 await page.getByRole("option", { name: /orders-api/ }).evaluate(async (option) => {
   const closed = new Promise((resolve) =>
     option.closest("dialog").addEventListener("close", resolve),
@@ -106,42 +121,44 @@ assert.equal(
 );
 await page.keyboard.press("Escape");
 
-await ask(page, "order");
+await openSearch(page, "order");
 await page.getByRole("option", { name: /Moving the racks/ }).waitFor();
 await page.keyboard.press("ArrowDown");
 await page.getByRole("option", { name: /orders-api/, selected: true }).waitFor();
 await page.keyboard.press("Escape");
 
-REFUSALS.push("503");
+expectedErrorStatuses.push("503");
 await page.route("**/api/v1/routes?*", (route) =>
   route.fulfill({ status: 503, json: { detail: "the database is busy" } }),
 );
-await ask(page, "pager");
+await openSearch(page, "pager");
 await page
   .getByRole("alert")
   .getByText("Could not search: routes. The database is busy.")
   .waitFor();
 await page.getByRole("option", { name: "pager Webhook Channel" }).waitFor();
-await inspectBothSizes(page, "find-failed");
+await auditBothViewports(page, "find-failed");
 
-// A request for a list that the role may not read would be an error of the page.
-const viewer = await openAs(page, "viewer");
-await ask(viewer, "deploy-robot");
-await viewer.getByText("No results.").waitFor(WITHIN);
+// The search must not request lists that a viewer can't read. An HTTP 403 would fail the test.
+const viewer = await inviteAndSignIn(page, "viewer");
+await openSearch(viewer, "deploy-robot");
+await viewer.getByText("No results.").waitFor(WAIT_OPTIONS);
 assert.equal(await viewer.getByRole("dialog").getByRole("alert").count(), 0);
+
 await viewer.keyboard.press("Escape");
 await viewer.keyboard.press("?");
 await viewer.getByText("Go to Incidents").waitFor();
-await inspectBothSizes(viewer, "shortcuts");
+await auditBothViewports(viewer, "shortcuts");
 await viewer.keyboard.press("Escape");
 
-// In either order of the list, the first or the last of these is on its second page.
+// Whatever the sort order, either the first or the last silence is on the second page.
 for (let number = 0; number <= PAGE_SIZE; number += 1)
-  await call("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
-await ask(viewer, "rack 0 moves");
-await viewer.getByRole("option", { name: "rack 0 moves", selected: true }).waitFor(WITHIN);
+  await callApi("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
+await openSearch(viewer, "rack 0 moves");
+await viewer.getByRole("option", { name: "rack 0 moves", selected: true }).waitFor(WAIT_OPTIONS);
+
 await viewer.getByRole("combobox", { name: "Search" }).fill(`rack ${PAGE_SIZE} moves`);
 await viewer
   .getByRole("option", { name: `rack ${PAGE_SIZE} moves`, selected: true })
-  .waitFor(WITHIN);
-await finish();
+  .waitFor(WAIT_OPTIONS);
+await finishTest();

@@ -1,67 +1,69 @@
-// Types a flow of three steps and a dialogue, tries them, and changes and removes the flow.
+// Creates, tests, edits and deletes a three-step flow, and tests a TCP send/expect sequence.
 import assert from "node:assert/strict";
-import { BASE, WITHIN, finish, inspectBothSizes, open } from "./browser.mjs";
+import { BASE, WAIT_OPTIONS, finishTest, auditBothViewports, signInAsOwner } from "./browser.mjs";
 import {
-  check,
+  runCheckAndExpect,
   createMonitor,
   fillFields,
-  fillMonitor,
+  fillNewMonitorForm,
   removeMonitor,
   saveMonitor,
-  serve,
-  unfold,
+  startJsonServer,
+  expandSection,
 } from "./monitor-form.mjs";
-import { press } from "./steps.mjs";
+import { clickButton } from "./steps.mjs";
 
-const LOGIN = '{"password": "open, sesame"}';
-const TICKET = "ticket-of-the-test";
-const ORDER = "order-4711";
+const LOGIN_BODY = '{"password": "open, sesame"}';
+const SESSION_TOKEN = "ticket-of-the-test";
+const ORDER_ID = "order-4711";
 let cancelled = 0;
 
-const shop = await serve(({ method, url, headers, body }) => {
+const shop = await startJsonServer(({ method, url, headers, body }) => {
   if (url === "/login")
-    return body === LOGIN && headers["content-type"] === "application/json"
-      ? { token: TICKET }
+    return body === LOGIN_BODY && headers["content-type"] === "application/json"
+      ? { token: SESSION_TOKEN }
       : null;
-  if (headers.authorization !== `Bearer ${TICKET}`) return null;
-  if (url === "/orders") return { id: ORDER, state: "open", items: [{ "unit-price": 9.5 }] };
-  return method === "DELETE" && url === `/orders/${ORDER}` ? { cancelled: ++cancelled } : null;
+  if (headers.authorization !== `Bearer ${SESSION_TOKEN}`) return null;
+  if (url === "/orders") return { id: ORDER_ID, state: "open", items: [{ "unit-price": 9.5 }] };
+  return method === "DELETE" && url === `/orders/${ORDER_ID}` ? { cancelled: ++cancelled } : null;
 });
 
-const page = await open();
-const step = (number) => page.getByRole("group", { name: `Step ${number}` });
-const scripts = [];
-page.on("request", (request) => scripts.push(request.url()));
-const hasEditor = () => scripts.some((url) => url.includes("/code-editor-"));
+const page = await signInAsOwner();
+const stepGroup = (number) => page.getByRole("group", { name: `Step ${number}` });
+const requestedUrls = [];
+page.on("request", (request) => requestedUrls.push(request.url()));
+const isCodeEditorLoaded = () => requestedUrls.some((url) => url.includes("/code-editor-"));
 
 async function addStep(number, fields) {
-  await press(page, "Add a step");
-  await unfold(step(number), "Headers, authentication and retries");
-  await fillFields(step(number), fields);
+  await clickButton(page, "Add a step");
+  await expandSection(stepGroup(number), "Headers, authentication and retries");
+  await fillFields(stepGroup(number), fields);
 }
 
 async function createFlow() {
-  await fillMonitor(page, { "Check type": "flow", Target: shop, Title: "Checkout" });
-  assert.ok(!hasEditor());
-  await fillFields(step(1), {
+  await fillNewMonitorForm(page, { "Check type": "flow", Target: shop, Title: "Checkout" });
+  assert.ok(!isCodeEditorLoaded());
+  await fillFields(stepGroup(1), {
     "Step name": "sign in",
     Method: "POST",
     Path: "login",
-    Body: LOGIN,
+    Body: LOGIN_BODY,
     "Extract variable 1: key": "token",
     "Extract variable 1: value": "response.json().token",
   });
-  assert.ok(hasEditor());
+  assert.ok(isCodeEditorLoaded());
+
   await addStep(2, {
     "Step name": "order",
     Path: "/orders",
     "Auth type": "bearer",
     "Bearer token": "{{token}}",
   });
-  await check(page, "Test passed.");
-  await press(page, "Extract id");
-  await press(page, "9.5");
-  await page.getByText("Settings have changed since this test.").waitFor(WITHIN);
+  await runCheckAndExpect(page, "Test passed.");
+  await clickButton(page, "Extract id");
+  await clickButton(page, "9.5");
+  await page.getByText("Settings have changed since this test.").waitFor(WAIT_OPTIONS);
+
   await addStep(3, {
     "Step name": "cancel",
     Method: "DELETE",
@@ -69,46 +71,56 @@ async function createFlow() {
     "Header 1: key": "Authorization",
     "Header 1: value": "Bearer {{token}}",
   });
-  await step(3).getByLabel("Cleanup step").check();
-  await check(page, "Test passed.");
-  await page.getByRole("figure", { name: "Step durations" }).getByText("cancel").waitFor(WITHIN);
+  await stepGroup(3).getByLabel("Cleanup step").check();
+  await runCheckAndExpect(page, "Test passed.");
+  await page
+    .getByRole("figure", { name: "Step durations" })
+    .getByText("cancel")
+    .waitFor(WAIT_OPTIONS);
   assert.equal(cancelled, 1);
-  assert.doesNotMatch(await page.locator(".answers").innerText(), new RegExp(`${TICKET}|${ORDER}`));
-  await inspectBothSizes(page, "flow");
+  assert.doesNotMatch(
+    await page.locator(".answers").innerText(),
+    new RegExp(`${SESSION_TOKEN}|${ORDER_ID}`),
+  );
+  await auditBothViewports(page, "flow");
   await createMonitor(page);
 }
 
 async function changeFlow() {
   await page.emulateMedia({ colorScheme: "dark" });
   await page.getByRole("link", { name: "Edit" }).click();
-  await press(step(3), "Move up");
-  await press(page, "Save");
-  await step(2).getByText("uses {{id}}, which is not extracted by an earlier step").waitFor(WITHIN);
-  await press(step(2), "Remove step");
-  await fillFields(step(2), { "Assertion 2": 'response.json().state == "paid"' });
-  await check(page, "Test failed. The monitor would be down.");
-  await inspectBothSizes(page, "flow-dark");
-  await press(step(2), "Remove assertion 2");
+  await clickButton(stepGroup(3), "Move up");
+  await clickButton(page, "Save");
+  await stepGroup(2)
+    .getByText("uses {{id}}, which is not extracted by an earlier step")
+    .waitFor(WAIT_OPTIONS);
+
+  await clickButton(stepGroup(2), "Remove step");
+  await fillFields(stepGroup(2), { "Assertion 2": 'response.json().state == "paid"' });
+  await runCheckAndExpect(page, "Test failed. The monitor would be down.");
+  await auditBothViewports(page, "flow-dark");
+
+  await clickButton(stepGroup(2), "Remove assertion 2");
   const flow = await saveMonitor(page);
   assert.deepEqual(
-    flow.flow.steps.map((one) => one.assert),
+    flow.flow.steps.map((step) => step.assert),
     [undefined, ['response.json().items[0]["unit-price"] == 9.5']],
   );
-  await check(page, "Check passed.");
+  await runCheckAndExpect(page, "Check passed.");
   await removeMonitor(page, flow);
 }
 
-async function tryDialogue() {
+async function testTcpSteps() {
   await page.goto(`${BASE}/ui/monitors/new`);
   await fillFields(page, { "Check type": "tcp", Target: shop });
-  for (const [place, text] of ["GET / HTTP/1.0\\r\\n\\r\\n", " 401 "].entries()) {
-    await press(page, "Add a step");
-    await fillFields(step(place + 1), { Text: text });
+  for (const [index, text] of ["GET / HTTP/1.0\\r\\n\\r\\n", " 401 "].entries()) {
+    await clickButton(page, "Add a step");
+    await fillFields(stepGroup(index + 1), { Text: text });
   }
-  await check(page, "Test passed.");
+  await runCheckAndExpect(page, "Test passed.");
 }
 
 await createFlow();
 await changeFlow();
-await tryDialogue();
-await finish();
+await testTcpSteps();
+await finishTest();

@@ -1,4 +1,4 @@
-// Monitors that have all fields of the form's tables, with the examples that the form shows.
+// Builds monitors that set every field of the monitor form, using the form's own examples.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";
@@ -6,11 +6,11 @@ import { join } from "node:path";
 
 const { MODULES } = process.env;
 const { runnerImport } = await import(createRequire(join(MODULES, "x.js")).resolve("vite"));
-const load = async (file) =>
+const importFormModule = async (file) =>
   (await runnerImport(join(MODULES, "src/monitor-form", file), { root: MODULES })).module;
-export const { SECTIONS } = await load("fields/index.ts");
-const { getOption, isOf, setOption } = await load("option.ts");
-const { exampleOf, read, write } = await load("text.ts");
+export const { SECTIONS } = await importFormModule("fields/index.ts");
+const { getOption, isOf, setOption } = await importFormModule("option.ts");
+const { exampleOf, read, write } = await importFormModule("text.ts");
 
 const pem = execFileSync(
   "openssl",
@@ -21,8 +21,8 @@ const pem = execFileSync(
 );
 const [key, certificate] = pem.split(/(?=-----BEGIN)/);
 
-/** For fields without an example, and choices that others depend on. */
-const VALUES = {
+/** Values for fields that have no example, or that determine which other fields are shown. */
+const VALUE_OVERRIDES = {
   labels: { "a:b": "c, d" },
   notify: ["hook"],
   depends_on: ["parent"],
@@ -39,8 +39,8 @@ const VALUES = {
   "tls.certificate": certificate,
   "tls.key": key,
 };
-/** Fields that exclude each other. Each variant leaves out one of these lists. */
-const LEFT_OUT = [
+/** Mutually exclusive fields. Each variant omits one of these lists. */
+const EXCLUSIVE_FIELDS = [
   [
     "http.proxy",
     "http.graphql.query",
@@ -59,21 +59,24 @@ const LEFT_OUT = [
     "tls.starttls",
   ],
 ];
-/** Ways to sign in, and actions of a dialogue with a text. */
-const WAYS = 5;
+/**
+ * Enough variants to cover every authentication scheme, and every TCP step type that has a value.
+ */
+const VARIANT_COUNT = 5;
 
-const optionsOf = (sections, kind) =>
+const optionsForKind = (sections, kind) =>
   sections
     .flatMap(({ options }) => options)
     .filter((option) => isOf(option, kind) && option.at !== "kind");
 
-function sample(option, kind, variant, unused) {
+function sampleValue(option, kind, variant, unused) {
   const { at, as, choices, steps } = option;
-  if (at in VALUES) return VALUES[at];
+  if (at in VALUE_OVERRIDES) return VALUE_OVERRIDES[at];
   if (steps)
     return Array.from(
-      { length: WAYS },
-      (_, way) => filled({ step: steps.fresh([]) }, steps.sections, kind, way, unused).step,
+      { length: VARIANT_COUNT },
+      (_, stepVariant) =>
+        fillAllOptions({ step: steps.fresh([]) }, steps.sections, kind, stepVariant, unused).step,
     );
   if (as === "yes") return !option.usual;
   if (as === "several") return choices.map(([word]) => word);
@@ -84,52 +87,56 @@ function sample(option, kind, variant, unused) {
   return at === "name" || at === "step.name" ? `${value}-${kind}-${variant}` : value;
 }
 
-function filled(first, sections, kind, variant, unused) {
-  return optionsOf(sections, kind).reduce((scope, option) => {
-    if (LEFT_OUT[variant % 2].includes(option.at) || option.when?.(scope) === false) return scope;
+function fillAllOptions(initial, sections, kind, variant, unused) {
+  return optionsForKind(sections, kind).reduce((scope, option) => {
+    if (EXCLUSIVE_FIELDS[variant % 2].includes(option.at) || option.when?.(scope) === false)
+      return scope;
     unused.delete(option);
-    return setOption(scope, option, sample(option, kind, variant, unused));
-  }, first);
+    return setOption(scope, option, sampleValue(option, kind, variant, unused));
+  }, initial);
 }
 
-/** As many monitors of the kind as it takes to set each of its fields once. */
-export function fullMonitors(kind) {
+/** Returns enough monitors of this kind to set each of its fields at least once. */
+export function monitorsWithAllFields(kind) {
   const unused = new Set(
-    optionsOf(SECTIONS, kind).flatMap((option) => [
+    optionsForKind(SECTIONS, kind).flatMap((option) => [
       option,
-      ...optionsOf(option.steps?.sections ?? [], kind),
+      ...optionsForKind(option.steps?.sections ?? [], kind),
     ]),
   );
   const monitors = [];
   while (unused.size > 0) {
-    assert.ok(monitors.length < WAYS, `${kind} never shows ${[...unused].map(({ at }) => at)}`);
-    monitors.push(filled({ kind }, SECTIONS, kind, monitors.length, unused));
+    assert.ok(
+      monitors.length < VARIANT_COUNT,
+      `${kind} never shows ${[...unused].map(({ at }) => at)}`,
+    );
+    monitors.push(fillAllOptions({ kind }, SECTIONS, kind, monitors.length, unused));
   }
   return monitors;
 }
 
-const OTHER_WORDS = { UTC: "Europe/Berlin", NOERROR: "NXDOMAIN" };
+const ALTERNATIVE_VALUES = { UTC: "Europe/Berlin", NOERROR: "NXDOMAIN" };
 
-function another(value) {
-  if (Array.isArray(value)) return value.map(another);
+function differentValue(value) {
+  if (Array.isArray(value)) return value.map(differentValue);
   return typeof value === "number"
     ? value - 1
-    : (OTHER_WORDS[value] ?? value.replace(/\d+/, (number) => Number(number) + 1));
+    : (ALTERNATIVE_VALUES[value] ?? value.replace(/\d+/, (number) => Number(number) + 1));
 }
 
-/** The same with other values in place of the defaults, whose loss nobody would see. */
-export function withoutDefaults(scope, kind = scope.kind, sections = SECTIONS) {
-  return optionsOf(sections, kind).reduce((next, option) => {
+/** Replaces default values with other values, so that a test notices if a field is dropped. */
+export function withNonDefaultValues(scope, kind = scope.kind, sections = SECTIONS) {
+  return optionsForKind(sections, kind).reduce((next, option) => {
     const { as = "word", usual, steps } = option;
     const value = getOption(next, option);
     if (steps)
       return setOption(
         next,
         option,
-        value.map((step) => withoutDefaults({ step }, kind, steps.sections).step),
+        value.map((step) => withNonDefaultValues({ step }, kind, steps.sections).step),
       );
     return usual && value && ["word", "number", "share", "list"].includes(as)
-      ? setOption(next, option, another(value))
+      ? setOption(next, option, differentValue(value))
       : next;
   }, scope);
 }

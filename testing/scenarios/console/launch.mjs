@@ -1,7 +1,7 @@
 // Starts Chromium for a test.
 import { existsSync } from "node:fs";
 
-/** It has the same engine without the browser's own windows, and needs less than half of the CPU time. */
+/** The headless shell uses the same engine as full Chromium, but less than half the CPU time. */
 const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
 
 export function launch(chromium) {

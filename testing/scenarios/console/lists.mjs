@@ -1,30 +1,39 @@
-// Reads the lists as the owner and as a viewer. testing/harness/fleet/test_lists.py writes the truth to standard input.
+// Checks the monitor and incident lists as an owner and as a viewer.
+// testing/harness/fleet/test_lists.py sends the expected values on stdin.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
-import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { zoom } from "./zoom.mjs";
+import {
+  BASE,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  signInAsOwner,
+  inviteAndSignIn,
+} from "./browser.mjs";
+import { checkChartZoom } from "./zoom.mjs";
 
-const WRITING =
+const WRITE_ACTION_LABELS =
   /^(New monitor|Silence|Pause$|Edit|Clone|Delete|Check from|Try|Run traceroute|Acknowledge|Add|Drain|Revoke)/;
 const TITLE = "Shop (EU) <b>Home</b>";
-/** Enough steps of a chart to zoom into some of them. */
-const CHART_MS = 25_000;
+/** Long enough for the chart to have several points to zoom into. */
+const CHART_RANGE_MS = 25_000;
 
-const page = await open({ hasTouch: true });
-const viewer = await openAs(page, "viewer");
-const { failing, record, begin } = await json(process.stdin);
-const row = (name) => page.locator(".matrix .row", { has: page.getByRole("link", { name }) });
+const page = await signInAsOwner({ hasTouch: true });
+const viewer = await inviteAndSignIn(page, "viewer");
+const { failing: failingRegion, record: dnsRecord, begin: startedAt } = await json(process.stdin);
+const monitorRow = (name) =>
+  page.locator(".matrix .row", { has: page.getByRole("link", { name }) });
 
 async function openMonitor(name) {
   await page.goto(`${BASE}/ui/`);
-  // The cards above the list arrive later and move it, so a click could miss.
-  await row(name).getByRole("link").press("Enter");
-  await page.getByRole("heading", { name }).waitFor(WITHIN);
+  // Use the keyboard, because cards that load later shift the list and could make a click miss.
+  await monitorRow(name).getByRole("link").press("Enter");
+  await page.getByRole("heading", { name }).waitFor(WAIT_OPTIONS);
 }
 
 await openMonitor(TITLE);
 await page.getByRole("button", { name: "Silence for 1h" }).click();
-await page.locator(".head").getByText("Silenced until").waitFor(WITHIN);
+await page.locator(".head").getByText("Silenced until").waitFor(WAIT_OPTIONS);
 
 await page.goto(`${BASE}/ui/`);
 for (const [name, text] of [
@@ -32,24 +41,26 @@ for (const [name, text] of [
   ["partly", "HTTP 503"],
   ["expiring", "certificate expires soon"],
 ]) {
-  await row(name).getByText(text).first().waitFor(WITHIN);
+  await monitorRow(name).getByText(text).first().waitFor(WAIT_OPTIONS);
 }
-const cut = await page
+
+const truncatedCells = await page
   .locator(".matrix, .matrix .row > *")
   .evaluateAll((cells) =>
     cells.filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.textContent),
   );
-assert.deepEqual(cut, []);
-await inspectBothSizes(page, "lists");
+assert.deepEqual(truncatedCells, []);
+await auditBothViewports(page, "lists");
 
 await page.locator(".open-incidents a", { hasText: "partly" }).press("Enter");
-await page.locator(".head .badge", { hasText: `Down in ${failing}` }).waitFor(WITHIN);
+await page.locator(".head .badge", { hasText: `Down in ${failingRegion}` }).waitFor(WAIT_OPTIONS);
 await page
-  .locator(".told", { hasText: `Failed in ${failing}` })
+  .locator(".told", { hasText: `Failed in ${failingRegion}` })
   .getByText("HTTP 503, expected 200-299", { exact: true })
-  .waitFor(WITHIN);
-await inspectBothSizes(page, "lists-incident");
-const incident = page.url();
+  .waitFor(WAIT_OPTIONS);
+await auditBothViewports(page, "lists-incident");
+
+const incidentUrl = page.url();
 await page.goto(`${BASE}/ui/incidents`);
 assert.equal(
   await page.locator(".lines a", { hasText: "partly" }).getByRole("img").getAttribute("aria-label"),
@@ -65,28 +76,28 @@ for (const [label, text] of [
     .locator(".nothing, .incident-list")
     .getByText(text, { exact: true })
     .first()
-    .waitFor(WITHIN);
+    .waitFor(WAIT_OPTIONS);
 }
 assert.deepEqual(await page.locator(".incident-list .what b").allInnerTexts(), ["partly"]);
 
 await openMonitor("records");
 await page.getByRole("region", { name: "Checks" }).getByRole("button").first().press("Enter");
-await page.locator("dd").getByText(record, { exact: true }).waitFor(WITHIN);
+await page.locator("dd").getByText(dnsRecord, { exact: true }).waitFor(WAIT_OPTIONS);
 
 await openMonitor("partly");
-await page.locator(".head .badge", { hasText: `Down in ${failing}` }).waitFor(WITHIN);
-const monitor = page.url();
-for (const [address, ready] of [
+await page.locator(".head .badge", { hasText: `Down in ${failingRegion}` }).waitFor(WAIT_OPTIONS);
+const monitorUrl = page.url();
+for (const [url, readySelector] of [
   [`${BASE}/ui/`, ".matrix"],
-  [incident, ".decisions"],
-  [`${BASE}/ui/regions/${failing}`, "text=last seen"],
-  [monitor, ".plot"],
+  [incidentUrl, ".decisions"],
+  [`${BASE}/ui/regions/${failingRegion}`, "text=last seen"],
+  [monitorUrl, ".plot"],
 ]) {
-  await viewer.goto(address);
-  await viewer.locator(ready).first().waitFor(WITHIN);
+  await viewer.goto(url);
+  await viewer.locator(readySelector).first().waitFor(WAIT_OPTIONS);
   assert.deepEqual(
     await viewer
-      .locator("main .button", { hasText: WRITING })
+      .locator("main .button", { hasText: WRITE_ACTION_LABELS })
       .or(viewer.getByRole("checkbox"))
       .allInnerTexts(),
     [],
@@ -95,8 +106,8 @@ for (const [address, ready] of [
 
 await page.waitForFunction(
   (end) => Date.parse(document.querySelector("[aria-label=Checks] time")?.dateTime) > end,
-  begin + CHART_MS,
+  startedAt + CHART_RANGE_MS,
   { timeout: 60_000 },
 );
-await zoom(page, `${monitor}?from=${begin}&to=${begin + CHART_MS}`);
-await finish();
+await checkChartZoom(page, `${monitorUrl}?from=${startedAt}&to=${startedAt + CHART_RANGE_MS}`);
+await finishTest();

@@ -1,79 +1,90 @@
 // Reads the manual in the console, without signing in, and follows the help link of a page.
 import assert from "node:assert/strict";
-import { BASE, NARROW, WITHIN, finish, inspectBothSizes, newPage, open } from "./browser.mjs";
+import {
+  BASE,
+  MOBILE_VIEWPORT,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  newPage,
+  signInAsOwner,
+} from "./browser.mjs";
 
-const INDEX = `${BASE}/ui/manual`;
+const MANUAL_URL = `${BASE}/ui/manual`;
 
-const page = await newPage({ viewport: NARROW });
+const page = await newPage({ viewport: MOBILE_VIEWPORT });
 const article = page.locator("article");
-await page.goto(INDEX);
-await article.waitFor(WITHIN);
+await page.goto(MANUAL_URL);
+await article.waitFor(WAIT_OPTIONS);
 
-/** Opens a link as a click does, and answers the addresses of the new page's links. */
-async function read(address) {
-  const before = await article.elementHandle();
+/** Navigates by clicking a link to `url`, and returns the URLs of the links on the new page. */
+async function visitAndCollectLinks(url) {
+  const previousArticle = await article.elementHandle();
   await page.evaluate(
     (href) =>
       document.body
         .appendChild(Object.assign(document.createElement("a"), { href, hidden: true }))
         .click(),
-    address,
+    url,
   );
-  if (address !== INDEX) await before.waitForElementState("hidden");
-  await article.waitFor(WITHIN);
-  await page.evaluate(() => Promise.all([...document.images].map((picture) => picture.decode())));
+  if (url !== MANUAL_URL) await previousArticle.waitForElementState("hidden");
+  await article.waitFor(WAIT_OPTIONS);
+
+  await page.evaluate(() => Promise.all([...document.images].map((image) => image.decode())));
   assert.equal(
     await page.evaluate(() => document.documentElement.scrollWidth),
-    NARROW.width,
-    `${address} scrolls sideways`,
+    MOBILE_VIEWPORT.width,
+    `${url} scrolls sideways`,
   );
   return article.locator("a").evaluateAll((links) => links.map(({ href }) => href));
 }
 
-const pages = new Set([INDEX]);
+const pages = new Set([MANUAL_URL]);
 const links = new Set();
-let pictures = 0;
-for (const address of pages) {
-  for (const link of await read(address)) {
+let imageCount = 0;
+for (const url of pages) {
+  for (const link of await visitAndCollectLinks(url)) {
     links.add(link);
-    if (link.startsWith(INDEX)) pages.add(link.split("#")[0]);
+    if (link.startsWith(MANUAL_URL)) pages.add(link.split("#")[0]);
   }
-  pictures += await article.locator("img").count();
+  imageCount += await article.locator("img").count();
 }
-assert.ok(pictures > 0);
-const others = [...links].filter(
-  (link) => link.startsWith(new URL(BASE).origin) && !link.startsWith(INDEX),
+assert.ok(imageCount > 0);
+
+const linksOutsideManual = [...links].filter(
+  (link) => link.startsWith(new URL(BASE).origin) && !link.startsWith(MANUAL_URL),
 );
-assert.deepEqual(others, [`${BASE}/api/v1/openapi.json`]);
+assert.deepEqual(linksOutsideManual, [`${BASE}/api/v1/openapi.json`]);
 
-// It has code and wide tables.
-await page.goto(`${INDEX}/reference/monitors`);
-await article.waitFor(WITHIN);
-await inspectBothSizes(page, "manual");
+// Audit this page because it has both code blocks and wide tables.
+await page.goto(`${MANUAL_URL}/reference/monitors`);
+await article.waitFor(WAIT_OPTIONS);
+await auditBothViewports(page, "manual");
 
-// A heading comes into view after a click, and after its address is opened.
-const last = page.getByRole("complementary").getByRole("link").last();
-const heading = await last.getAttribute("href");
-const isShown = () =>
+// A heading must scroll into view both when its link is clicked and when its URL is loaded.
+const lastHeadingLink = page.getByRole("complementary").getByRole("link").last();
+const headingHref = await lastHeadingLink.getAttribute("href");
+const waitForHeadingInView = () =>
   page.waitForFunction(
     (id) =>
       scrollY > 0 && document.getElementById(id)?.getBoundingClientRect().bottom < innerHeight,
-    heading.split("#")[1],
-    WITHIN,
+    headingHref.split("#")[1],
+    WAIT_OPTIONS,
   );
-await last.click();
-await isShown();
-await page.goto("about:blank");
-await page.goto(new URL(heading, BASE).href);
-await isShown();
+await lastHeadingLink.click();
+await waitForHeadingInView();
 
-const owner = await open();
+await page.goto("about:blank");
+await page.goto(new URL(headingHref, BASE).href);
+await waitForHeadingInView();
+
+const owner = await signInAsOwner();
 await owner.getByRole("link", { name: "Maintenance" }).first().click();
 const [help] = await Promise.all([
   owner.context().waitForEvent("page"),
   owner.getByRole("link", { name: "Help" }).click(),
 ]);
-await help.locator("article").waitFor(WITHIN);
-assert.equal(help.url(), `${INDEX}/guides/maintenance`);
-await inspectBothSizes(help, "manual-signed-in");
-await finish();
+await help.locator("article").waitFor(WAIT_OPTIONS);
+assert.equal(help.url(), `${MANUAL_URL}/guides/maintenance`);
+await auditBothViewports(help, "manual-signed-in");
+await finishTest();

@@ -1,64 +1,86 @@
-// What "Try now" shows of an answer, and to whom.
+// Checks that response previews redact secrets, and are only shown to authorised users.
 import assert from "node:assert/strict";
-import { BASE, WITHIN, finish, open, openAs } from "./browser.mjs";
-import { check, fillFields, fillMonitor, serve } from "./monitor-form.mjs";
-import { call } from "./steps.mjs";
+import { BASE, WAIT_OPTIONS, finishTest, signInAsOwner, inviteAndSignIn } from "./browser.mjs";
+import {
+  runCheckAndExpect,
+  fillFields,
+  fillNewMonitorForm,
+  startJsonServer,
+} from "./monitor-form.mjs";
+import { callApi } from "./steps.mjs";
 
-const [SENT, COOKIE, ISSUED] = [
-  "value-that-is-sent",
-  "value-of-the-cookie",
-  "value-that-is-issued",
-];
-const BODIES = {
-  "/": { balance: 12, echo: SENT, visit: COOKIE, password: ISSUED, credentials: { plain: ISSUED } },
-  "/text": `balance: 12\npassword: ${ISSUED}\n${COOKIE} ${SENT}`,
-  "/long": { credentials: { plain: [ISSUED, ISSUED] }, items: Array(9000).fill({ text: 'ä,"]' }) },
+const REQUEST_SECRET = "value-that-is-sent";
+const COOKIE_SECRET = "value-of-the-cookie";
+const RESPONSE_SECRET = "value-that-is-issued";
+const RESPONSE_BODIES = {
+  "/": {
+    balance: 12,
+    echo: REQUEST_SECRET,
+    visit: COOKIE_SECRET,
+    password: RESPONSE_SECRET,
+    credentials: { plain: RESPONSE_SECRET },
+  },
+  "/text": `balance: 12\npassword: ${RESPONSE_SECRET}\n${COOKIE_SECRET} ${REQUEST_SECRET}`,
+  "/long": {
+    credentials: { plain: [RESPONSE_SECRET, RESPONSE_SECRET] },
+    items: Array(9000).fill({ text: 'ä,"]' }),
+  },
   "/odd": '{"id": 9007199254740993, "in": [null, true, 1e-7, {}], "a.b": "<b>\\"ä\\"\\n\\u0001"}',
 };
-const origin = await serve(({ url }, response) => {
-  response.setHeader("Set-Cookie", `visit=${COOKIE}`).setHeader("X-Echo", SENT);
-  return BODIES[url];
+const origin = await startJsonServer(({ url }, response) => {
+  response.setHeader("Set-Cookie", `visit=${COOKIE_SECRET}`).setHeader("X-Echo", REQUEST_SECRET);
+  return RESPONSE_BODIES[url];
 });
 
-async function preview(path, more) {
-  const http = { method: "POST", body: JSON.stringify({ password: SENT, query: "{ balance }" }) };
-  const seen = await call("POST", "/checks?preview=true", {
+async function fetchPreview(path, extraFields) {
+  const http = {
+    method: "POST",
+    body: JSON.stringify({ password: REQUEST_SECRET, query: "{ balance }" }),
+  };
+  const result = await callApi("POST", "/checks?preview=true", {
     name: "tried",
     target: origin + path,
     http,
-    ...more,
+    ...extraFields,
   });
-  assert.doesNotMatch(JSON.stringify(seen), /value-|set-cookie/);
-  return seen.preview.answers[0];
+  assert.doesNotMatch(JSON.stringify(result), /value-|set-cookie/);
+  return result.preview.answers[0];
 }
 
-assert.deepEqual(JSON.parse((await preview("/")).body), {
+assert.deepEqual(JSON.parse((await fetchPreview("/")).body), {
   balance: 12,
   echo: "***",
   visit: "***",
   password: "***",
   credentials: "***",
 });
-for (const path of ["/", "/text", "/long"]) await preview(path, { expect: { status: ["204"] } });
-const long = await preview("/long");
-assert.ok(long.truncated && JSON.parse(long.body).items.length > 100);
-const taking = {
+for (const path of ["/", "/text", "/long"])
+  await fetchPreview(path, { expect: { status: ["204"] } });
+
+const longPreview = await fetchPreview("/long");
+assert.ok(longPreview.truncated && JSON.parse(longPreview.body).items.length > 100);
+const flowWithExtraction = {
   kind: "flow",
-  http: { auth: { bearer: SENT } },
+  http: { auth: { bearer: REQUEST_SECRET } },
   flow: { steps: [{ name: "a", path: "/odd", take: { id: "response.json().id" } }] },
 };
-assert.equal(JSON.parse((await preview("", taking)).body).id, "***");
+assert.equal(JSON.parse((await fetchPreview("", flowWithExtraction)).body).id, "***");
 
-const editor = await openAs(await open(), "editor");
+const editor = await inviteAndSignIn(await signInAsOwner(), "editor");
 
-// The assertion of each value holds for the answer that it came from.
-await fillMonitor(editor, { Target: `${origin}/odd`, "Auth type": "bearer", "Bearer token": SENT });
-await check(editor, "Test passed.");
+// Clicking a value generates an assertion, which must pass for the same response.
+await fillNewMonitorForm(editor, {
+  Target: `${origin}/odd`,
+  "Auth type": "bearer",
+  "Bearer token": REQUEST_SECRET,
+});
+await runCheckAndExpect(editor, "Test passed.");
 for (const value of await editor.locator(".answer > .values button").all()) await value.click();
 assert.equal(await editor.getByLabel(/^Assertion/).count(), 7);
-await check(editor, "Test passed.");
+
+await runCheckAndExpect(editor, "Test passed.");
 await fillFields(editor, { Target: `${origin}/text` });
-await check(editor, "Test failed. The monitor would be down.");
+await runCheckAndExpect(editor, "Test failed. The monitor would be down.");
 await editor.getByLabel("Response body").press("Control+a");
 await editor.getByRole("button", { name: '"balance: 12"' }).click();
 assert.equal(
@@ -66,21 +88,21 @@ assert.equal(
   'response.body.contains("balance: 12")',
 );
 
-await call("POST", "/secrets", { name: "SHOP", hosts: [origin], value: SENT });
+await callApi("POST", "/secrets", { name: "SHOP", hosts: [origin], value: REQUEST_SECRET });
 for (const [name, bearer] of [
-  ["stored", SENT],
+  ["stored", REQUEST_SECRET],
   ["named", "{{secret.SHOP}}"],
 ]) {
-  const monitor = await call("POST", "/monitors", {
+  const monitor = await callApi("POST", "/monitors", {
     name,
     target: origin,
     enabled: false,
     http: { auth: { bearer } },
   });
-  assert.match((await preview("/", monitor)).body, /"balance":12/);
+  assert.match((await fetchPreview("/", monitor)).body, /"balance":12/);
   await editor.goto(`${BASE}/ui/monitors/${monitor.id}/edit`);
-  await check(editor, "Test passed.");
-  await editor.getByText("Only admins can view the response body").waitFor(WITHIN);
+  await runCheckAndExpect(editor, "Test passed.");
+  await editor.getByText("Only admins can view the response body").waitFor(WAIT_OPTIONS);
   assert.doesNotMatch(await editor.content(), /balance/);
 }
-await finish();
+await finishTest();

@@ -1,29 +1,43 @@
-// Reads region, start and cause of a fault within two clicks from the start page, on a desktop and on a phone.
+// Checks that a failure's region, start time and cause are within two clicks of the dashboard, on
+// desktop and mobile.
 //
-// testing/harness/fleet/test_region_faults.py makes the fault, and then writes the truth to standard input.
+// testing/harness/fleet/test_region_faults.py injects the failure, and then sends the expected
+// values on stdin.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
-import { NARROW, finish, inspect, open } from "./browser.mjs";
+import { MOBILE_VIEWPORT, finishTest, auditPage, signInAsOwner } from "./browser.mjs";
 
-const MOST_CLICKS = 2;
-const PATIENT = { timeout: 90_000 };
-/** Half an hour off UTC, so a time in the wrong zone shows. */
-const ZONE = "Asia/Kolkata";
+const MAX_CLICKS = 2;
+const LONG_WAIT_OPTIONS = { timeout: 90_000 };
+/** A zone with a half-hour offset, so that a time shown in the wrong zone is detected. */
+const TIME_ZONE = "Asia/Kolkata";
 const IS_CAMPAIGN = "HYPERVERGE_TEST_CAMPAIGN" in process.env;
 
 const pages = {
-  desktop: await open({ timezoneId: ZONE }),
-  phone: await open({ timezoneId: ZONE, viewport: NARROW, hasTouch: true, colorScheme: "dark" }),
+  desktop: await signInAsOwner({ timezoneId: TIME_ZONE }),
+  phone: await signInAsOwner({
+    timezoneId: TIME_ZONE,
+    viewport: MOBILE_VIEWPORT,
+    hasTouch: true,
+    colorScheme: "dark",
+  }),
 };
 console.log("ready");
-const { name, region, start, sentence, clicks, then } = await json(process.stdin);
-assert.ok(clicks.length <= MOST_CLICKS);
+const {
+  name,
+  region,
+  start,
+  sentence: expectedSummary,
+  clicks,
+  then: expectedDetails,
+} = await json(process.stdin);
+assert.ok(clicks.length <= MAX_CLICKS);
 
-/** Waits for a text, and says what the page shows if it does not come. */
-async function read(page, locator) {
+/** Waits for an element within the viewport's width. On timeout, reports the page's text. */
+async function waitForVisible(page, locator) {
   await locator
     .first()
-    .waitFor(PATIENT)
+    .waitFor(LONG_WAIT_OPTIONS)
     .catch(async (error) => {
       throw new Error(
         `${error.message}\nThe page shows:\n${await page.locator("main").innerText()}`,
@@ -36,14 +50,12 @@ async function read(page, locator) {
 
 for (const [device, page] of Object.entries(pages)) {
   await page.bringToFront();
-  const difference = await read(
+  const difference = await waitForVisible(
     page,
-    page.locator(".differences p", { hasText: new RegExp(`^${region}: .*${sentence}`) }),
+    page.locator(".differences p", { hasText: new RegExp(`^${region}: .*${expectedSummary}`) }),
   );
-  const [words, shownAfter] = [
-    await difference.innerText(),
-    (Date.now() - (start.earliest + start.latest) / 2) / 1000,
-  ];
+  const summary = await difference.innerText();
+  const detectionSeconds = (Date.now() - (start.earliest + start.latest) / 2) / 1000;
   const since = new Date(await difference.locator("time").getAttribute("datetime"));
   assert.ok(
     since >= start.earliest && since <= start.latest,
@@ -51,15 +63,16 @@ for (const [device, page] of Object.entries(pages)) {
   );
   assert.equal(
     await difference.locator("time").innerText(),
-    since.toLocaleTimeString("en-GB", { timeZone: ZONE }),
+    since.toLocaleTimeString("en-GB", { timeZone: TIME_ZONE }),
   );
-  if (IS_CAMPAIGN) await inspect(page, `${name}-${device}-start`);
+  if (IS_CAMPAIGN) await auditPage(page, `${name}-${device}-start`);
   for (const link of clicks)
-    await page.locator("main").getByRole("link", { name: link }).first().click(PATIENT);
-  for (const text of then) await read(page, page.getByText(new RegExp(text, "i")));
-  if (IS_CAMPAIGN && clicks.length > 0) await inspect(page, `${name}-${device}-cause`);
+    await page.locator("main").getByRole("link", { name: link }).first().click(LONG_WAIT_OPTIONS);
+  for (const text of expectedDetails)
+    await waitForVisible(page, page.getByText(new RegExp(text, "i")));
+  if (IS_CAMPAIGN && clicks.length > 0) await auditPage(page, `${name}-${device}-cause`);
   console.log(
-    `${name}, ${device}, ${clicks.length} clicks${device === "desktop" ? `, after ${shownAfter.toFixed(0)} s` : ""}: ${words}`,
+    `${name}, ${device}, ${clicks.length} clicks${device === "desktop" ? `, after ${detectionSeconds.toFixed(0)} s` : ""}: ${summary}`,
   );
 }
-await finish();
+await finishTest();

@@ -1,68 +1,88 @@
-// Reads the pages that compare regions. testing/harness/fleet/test_region_pages.py writes the truth to standard input.
+// Checks the pages that compare regions.
+// testing/harness/fleet/test_region_pages.py sends the expected values on stdin.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
-import { BASE, NARROW, WITHIN, finish, inspect, open } from "./browser.mjs";
+import {
+  BASE,
+  MOBILE_VIEWPORT,
+  WAIT_OPTIONS,
+  finishTest,
+  auditPage,
+  signInAsOwner,
+} from "./browser.mjs";
 
-const TOLERANCE = 0.02;
-/** Two checks, and the time to load the page. */
-const LATE_SECONDS = 12;
+const MAX_QUANTILE_ERROR = 0.02;
+/** Allows for two check intervals plus the page load. */
+const DURATION_TOLERANCE_SECONDS = 12;
 
-const { monitor, monitors, slow, dead, slowSince, period, quantiles } = await json(process.stdin);
-const monitorPage = `${BASE}/ui/monitors/${monitor}?${new URLSearchParams(period)}`;
+const {
+  monitor,
+  monitors,
+  slow: slowRegion,
+  dead: offlineRegion,
+  slowSince,
+  period,
+  quantiles,
+} = await json(process.stdin);
+const monitorUrl = `${BASE}/ui/monitors/${monitor}?${new URLSearchParams(period)}`;
 const toMillis = (text) => Number.parseFloat(text) * (text.endsWith(" ms") ? 1 : 1000);
 
-async function readMonitor(page) {
-  await page.goto(monitorPage);
-  const standing = await page
-    .locator(".standing p", { hasText: `Degraded in ${slow}` })
-    .innerText(WITHIN);
+async function checkMonitorPage(page) {
+  await page.goto(monitorUrl);
+  const statusText = await page
+    .locator(".standing p", { hasText: `Degraded in ${slowRegion}` })
+    .innerText(WAIT_OPTIONS);
   const [, minutes = 0, seconds = 0] = /slow response, for (?:(\d+)m)? ?(?:(\d+)s)?\./.exec(
-    standing,
+    statusText,
   );
   assert.ok(
-    Math.abs(minutes * 60 + Number(seconds) - (Date.now() - slowSince) / 1000) < LATE_SECONDS,
-    standing,
+    Math.abs(minutes * 60 + Number(seconds) - (Date.now() - slowSince) / 1000) <
+      DURATION_TOLERANCE_SECONDS,
+    statusText,
   );
-  assert.match(standing, new RegExp(`No data from ${dead}`));
+  assert.match(statusText, new RegExp(`No data from ${offlineRegion}`));
+
   const row = (region) => page.locator(".figures tr", { hasText: region });
-  assert.match(await row(dead).locator(".now").innerText(WITHIN), /No data for/);
-  let worst = 0;
-  for (const [region, raw] of Object.entries(quantiles)) {
-    for (const [quantile, ms] of Object.entries(raw)) {
+  assert.match(await row(offlineRegion).locator(".now").innerText(WAIT_OPTIONS), /No data for/);
+  let maxError = 0;
+  for (const [region, expected] of Object.entries(quantiles)) {
+    for (const [quantile, ms] of Object.entries(expected)) {
       const shown = await row(region).locator(`[data-label=${quantile}]`).innerText();
-      worst = Math.max(worst, Math.abs(toMillis(shown) / ms - 1));
+      maxError = Math.max(maxError, Math.abs(toMillis(shown) / ms - 1));
       assert.ok(
-        worst <= TOLERANCE,
+        maxError <= MAX_QUANTILE_ERROR,
         `${quantile} of ${region} is ${ms} ms, and the page shows ${shown}`,
       );
     }
   }
+
   console.log(
-    `quantiles on the page differ from the raw results by at most ${(worst * 100).toFixed(2)} %`,
+    `quantiles on the page differ from the raw results by at most ${(maxError * 100).toFixed(2)} %`,
   );
 }
 
-async function readComparison(page) {
-  const names = page.locator(".compared tbody th a");
+async function checkComparisonPage(page) {
+  const monitorLinks = page.locator(".compared tbody th a");
   await page.goto(`${BASE}/ui/regions?by=p99`);
-  await page.locator(".compared .figure.severe").first().waitFor(WITHIN);
+  await page.locator(".compared .figure.severe").first().waitFor(WAIT_OPTIONS);
   await page
-    .getByRole("link", { name: new RegExp(`${dead}: .*no data now`) })
+    .getByRole("link", { name: new RegExp(`${offlineRegion}: .*no data now`) })
     .first()
-    .waitFor(WITHIN);
-  const first = await names.allInnerTexts();
+    .waitFor(WAIT_OPTIONS);
+
+  const firstPageNames = await monitorLinks.allInnerTexts();
   await page.getByRole("link", { name: "Next page" }).click();
-  await names.getByText(first[0]).waitFor({ state: "detached", ...WITHIN });
-  assert.deepEqual([...first, ...(await names.allInnerTexts())].sort(), monitors);
-  for (const [filter, only] of [
+  await monitorLinks.getByText(firstPageNames[0]).waitFor({ state: "detached", ...WAIT_OPTIONS });
+  assert.deepEqual([...firstPageNames, ...(await monitorLinks.allInnerTexts())].sort(), monitors);
+  for (const [applyFilter, expectedName] of [
     [() => page.getByLabel("Label").selectOption("team:shop"), monitors[0]],
     [() => page.getByLabel("Filter monitors").fill(" SERVICE-07"), monitors[7]],
   ]) {
     await page.goto(`${BASE}/ui/regions`);
-    await names.nth(1).waitFor(WITHIN);
-    await filter();
-    await names.nth(1).waitFor({ state: "detached", ...WITHIN });
-    assert.deepEqual(await names.allInnerTexts(), [only]);
+    await monitorLinks.nth(1).waitFor(WAIT_OPTIONS);
+    await applyFilter();
+    await monitorLinks.nth(1).waitFor({ state: "detached", ...WAIT_OPTIONS });
+    assert.deepEqual(await monitorLinks.allInnerTexts(), [expectedName]);
   }
 }
 
@@ -70,26 +90,27 @@ const views = [
   ["start", `${BASE}/ui/`, ".differences"],
   ["compare", `${BASE}/ui/regions`, ".tile"],
   ["quantile", `${BASE}/ui/regions?by=p95`, ".tile"],
-  ["region", `${BASE}/ui/regions/${slow}`, ".figures"],
-  ["monitor", monitorPage, ".plot"],
+  ["region", `${BASE}/ui/regions/${slowRegion}`, ".figures"],
+  ["monitor", monitorUrl, ".plot"],
 ];
 for (const [size, options] of [
   ["wide", {}],
-  ["narrow", { viewport: NARROW }],
+  ["narrow", { viewport: MOBILE_VIEWPORT }],
 ]) {
   for (const colorScheme of ["light", "dark"]) {
-    const page = await open({ ...options, colorScheme });
-    for (const [name, address, ready] of views) {
-      await page.goto(address);
-      await page.locator(ready).first().waitFor(WITHIN);
-      await inspect(page, `thirty-${name}-${size}-${colorScheme}`);
+    const page = await signInAsOwner({ ...options, colorScheme });
+    for (const [name, url, readySelector] of views) {
+      await page.goto(url);
+      await page.locator(readySelector).first().waitFor(WAIT_OPTIONS);
+      await auditPage(page, `thirty-${name}-${size}-${colorScheme}`);
     }
     await page.context().close();
   }
 }
-const desktop = await open();
-await readComparison(desktop);
-await desktop.goto(`${BASE}/ui/regions/${dead}`);
-await desktop.getByText("No data from this region").waitFor(WITHIN);
-await readMonitor(desktop);
-await finish();
+
+const desktop = await signInAsOwner();
+await checkComparisonPage(desktop);
+await desktop.goto(`${BASE}/ui/regions/${offlineRegion}`);
+await desktop.getByText("No data from this region").waitFor(WAIT_OPTIONS);
+await checkMonitorPage(desktop);
+await finishTest();

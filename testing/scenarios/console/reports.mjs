@@ -1,122 +1,138 @@
-// Adds an outage, and finds it in an objective and a report. testing/harness/fleet/test_report_pages.py starts this.
+// Adds an outage as a correction, and checks that it appears in an SLO and a report.
+// Run by testing/harness/fleet/test_report_pages.py.
 import assert from "node:assert/strict";
 import { json, text } from "node:stream/consumers";
-import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { pressAndAgree } from "./steps.mjs";
+import {
+  BASE,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  signInAsOwner,
+  inviteAndSignIn,
+} from "./browser.mjs";
+import { clickAndConfirm } from "./steps.mjs";
 
 const REASON = "Orders <i>failed</i>";
-const day = (ahead) => new Date(Date.now() + ahead * 86_400_000).toISOString().slice(0, 10);
-const DAY = day(-2);
+const daysFromToday = (days) => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
+const OUTAGE_DATE = daysFromToday(-2);
 
-const page = await open({ timezoneId: "Asia/Kolkata" });
-const viewer = await openAs(page, "viewer");
+const page = await signInAsOwner({ timezoneId: "Asia/Kolkata" });
+const viewer = await inviteAndSignIn(page, "viewer");
 const { monitor, target } = await json(process.stdin);
 
-const press = (name, within = page) =>
-  within.getByRole("button", { name, exact: true }).press("Enter");
-const see = (words, within = page) => within.getByText(words).first().waitFor(WITHIN);
+const pressButton = (name, scope = page) =>
+  scope.getByRole("button", { name, exact: true }).press("Enter");
+const waitForText = (expectedText, scope = page) =>
+  scope.getByText(expectedText).first().waitFor(WAIT_OPTIONS);
 const field = (label) => page.getByLabel(new RegExp(`^${label}`)).first();
 
-async function fill(values) {
+async function fillFields(values) {
   for (const [label, value] of Object.entries(values)) await field(label).fill(value);
 }
 
 async function download(format) {
-  const [file] = await Promise.all([page.waitForEvent("download"), press(format)]);
+  const [file] = await Promise.all([page.waitForEvent("download"), pressButton(format)]);
   return text(await file.createReadStream());
 }
 
-async function viewerOnlyReads(words) {
+async function expectReadOnlyForViewer(expectedText) {
   await viewer.goto(page.url());
-  await see(words, viewer);
+  await waitForText(expectedText, viewer);
   assert.deepEqual(await viewer.locator("main .button").allInnerTexts(), []);
 }
 
 await page.goto(`${BASE}/ui/monitors/${monitor}`);
-await press("Add a correction");
-await press("Add an outage");
-await fill({ From: `${DAY}T23:00`, Until: `${DAY}T23:30`, Reason: REASON });
-await inspectBothSizes(page, "correction-form");
-await press("Create correction");
-await see(REASON);
-await see("measured 100%");
+await pressButton("Add a correction");
+await pressButton("Add an outage");
+await fillFields({ From: `${OUTAGE_DATE}T23:00`, Until: `${OUTAGE_DATE}T23:30`, Reason: REASON });
+await auditBothViewports(page, "correction-form");
+
+await pressButton("Create correction");
+await waitForText(REASON);
+await waitForText("measured 100%");
 
 await page.getByRole("link", { name: "SLOs" }).click();
-await press("New SLO");
-await fill({ Name: "checkout", Monitors: "shop-origin,", Target: "100" });
-await press("Create SLO");
-await see("must be a percentage below 100", page.locator(".field.refused"));
-await fill({ Target: "99,5 %" });
-await press("Create SLO");
-const worst = page.locator(".objective").first();
-for (const words of [
+await pressButton("New SLO");
+await fillFields({ Name: "checkout", Monitors: "shop-origin,", Target: "100" });
+await pressButton("Create SLO");
+await waitForText("must be a percentage below 100", page.locator(".field.refused"));
+
+await fillFields({ Target: "99,5 %" });
+await pressButton("Create SLO");
+const worstSlo = page.locator(".objective").first();
+for (const expectedText of [
   "Missed",
   "99.5% uptime over 30d",
   "Used: 30m. The error budget is exhausted.",
   "measured 100%",
 ])
-  await see(words, worst);
+  await waitForText(expectedText, worstSlo);
 assert.deepEqual(
-  (await page.locator(".objective .badge").allInnerTexts()).map((word) => word.trim()),
+  (await page.locator(".objective .badge").allInnerTexts()).map((badge) => badge.trim()),
   ["Missed", "No data"],
 );
-await press("Edit", worst);
-await fill({ Title: "Ordering" });
-await inspectBothSizes(page, "objectives");
-await press("Save");
-await see("Ordering");
-await viewerOnlyReads("Ordering");
+
+await pressButton("Edit", worstSlo);
+await fillFields({ Title: "Ordering" });
+await auditBothViewports(page, "objectives");
+await pressButton("Save");
+await waitForText("Ordering");
+await expectReadOnlyForViewer("Ordering");
 
 await page.getByRole("link", { name: "Reports" }).click();
 await field("Period").selectOption("");
-await fill({ "Start date": DAY, "End date": DAY });
-await press("Show report");
+await fillFields({ "Start date": OUTAGE_DATE, "End date": OUTAGE_DATE });
+await pressButton("Show report");
 const report = page.frameLocator("iframe");
 assert.equal(JSON.parse(await download("JSON")).total.time.down, 30 * 60);
-await fill({ "End date": day(2) });
-await press("Show report");
-await see(target, report);
+
+await fillFields({ "End date": daysFromToday(2) });
+await pressButton("Show report");
+await waitForText(target, report);
 await page.getByLabel("Customer-facing").check();
 await page.locator("iframe").waitFor({ state: "detached" });
-await press("Show report");
-await see("Customer report");
-await see("Service 1", page.getByRole("alert"));
+
+await pressButton("Show report");
+await waitForText("Customer report");
+await waitForText("Service 1", page.getByRole("alert"));
 await page.reload();
-await see(REASON, report);
+await waitForText(REASON, report);
+
 await page.getByLabel("Table to export as CSV").selectOption("corrections");
 for (const format of ["HTML", "CSV", "JSON"]) {
   const file = await download(format);
   assert.deepEqual(
-    ["Orders", "shop-origin", target].map((words) => file.includes(words)),
+    ["Orders", "shop-origin", target].map((expectedText) => file.includes(expectedText)),
     [true, false, false],
     format,
   );
 }
 assert.equal(await report.locator("dl").evaluate((list) => getComputedStyle(list).display), "grid");
-await inspectBothSizes(page, "report");
+await auditBothViewports(page, "report");
 
-await press("Schedules");
-await press("Add a schedule");
-await fill({ Name: "monthly", Recipients: "sla@example.com; billing@example.com" });
-await press("Create schedule");
-await pressAndAgree(page, "Send now");
-await press("Edit");
+await pressButton("Schedules");
+await pressButton("Add a schedule");
+await fillFields({ Name: "monthly", Recipients: "sla@example.com; billing@example.com" });
+await pressButton("Create schedule");
+await clickAndConfirm(page, "Send now");
+await pressButton("Edit");
 await field("Every").selectOption("week");
-await inspectBothSizes(page, "report-schedules");
-await press("Save");
-await see("Every week");
-await viewerOnlyReads("not sent, next attempt");
-await pressAndAgree(page, "Delete");
-await see("No scheduled reports yet.");
+await auditBothViewports(page, "report-schedules");
 
-await press("Corrections");
-await viewerOnlyReads(REASON);
-await inspectBothSizes(page, "corrections");
-await pressAndAgree(page, "Delete");
-await see("No uptime corrections.");
+await pressButton("Save");
+await waitForText("Every week");
+await expectReadOnlyForViewer("not sent, next attempt");
+await clickAndConfirm(page, "Delete");
+await waitForText("No scheduled reports yet.");
+
+await pressButton("Corrections");
+await expectReadOnlyForViewer(REASON);
+await auditBothViewports(page, "corrections");
+await clickAndConfirm(page, "Delete");
+await waitForText("No uptime corrections.");
 
 await page.getByRole("link", { name: "SLOs" }).click();
 const checkout = page.locator(".objective", { hasText: "checkout" });
-await pressAndAgree(checkout, "Delete");
+await clickAndConfirm(checkout, "Delete");
 await checkout.waitFor({ state: "detached" });
-await finish();
+await finishTest();

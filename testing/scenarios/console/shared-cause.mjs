@@ -1,21 +1,29 @@
-// One failing host is one banner and one expandable row, and its incident page has what on-call engineers need.
+// Checks that monitors on one failing host collapse into a single banner and an expandable row, and
+// that the incident page shows the target, runbook and response.
 import assert from "node:assert/strict";
-import { BASE, WITHIN, finish, inspectBothSizes, newPage, open } from "./browser.mjs";
-import { serve } from "./monitor-form.mjs";
-import { call, list, press } from "./steps.mjs";
+import {
+  BASE,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  newPage,
+  signInAsOwner,
+} from "./browser.mjs";
+import { startJsonServer } from "./monitor-form.mjs";
+import { callApi, listItems, clickButton } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
 const MONITOR_COUNT = 6;
 const RUNBOOK = `${BASE}/ui/manual`;
-const UNTIL_GROUPED = { timeout: 90_000 };
+const GROUPING_WAIT_OPTIONS = { timeout: 90_000 };
 
 // Sign in first, because loading the console can make checks time out on a busy machine.
-const page = await open({ timezoneId: "UTC" });
+const page = await signInAsOwner({ timezoneId: "UTC" });
 let isBroken = false;
-const shop = await serve(({ method }) => (isBroken && method === "GET" ? null : {}));
-await call("POST", "/channels", { name: "pager", kind: "webhook", config: { url: shop } });
+const shop = await startJsonServer(({ method }) => (isBroken && method === "GET" ? null : {}));
+await callApi("POST", "/channels", { name: "pager", kind: "webhook", config: { url: shop } });
 for (let number = 0; number < MONITOR_COUNT; number += 1) {
-  await call("POST", "/monitors", {
+  await callApi("POST", "/monitors", {
     name: `shop-${number}`,
     target: `${shop}/${number}`,
     interval: "2s",
@@ -25,43 +33,43 @@ for (let number = 0; number < MONITOR_COUNT; number += 1) {
 }
 const expectCount = (selector, count) =>
   page.waitForFunction(
-    ([wanted, length]) => document.querySelectorAll(wanted).length === length,
+    ([query, length]) => document.querySelectorAll(query).length === length,
     [selector, count],
-    WITHIN,
+    WAIT_OPTIONS,
   );
 
 async function dashboardShowsOneCause() {
-  await page.getByText(`All ${MONITOR_COUNT} monitors are up`).waitFor(WITHIN);
+  await page.getByText(`All ${MONITOR_COUNT} monitors are up`).waitFor(WAIT_OPTIONS);
   isBroken = true;
   await page
     .locator(".banner.down", { hasText: "shop-2 and 3 more · Alert sent · Not acknowledged" })
-    .waitFor(UNTIL_GROUPED);
+    .waitFor(GROUPING_WAIT_OPTIONS);
   await expectCount(".banner, .differences > li", 1);
   await expectCount(".matrix .row:not(.top)", 1);
-  await inspectBothSizes(page, "cause-dashboard");
+  await auditBothViewports(page, "cause-dashboard");
 
   await page.getByLabel("Select all").check();
   await page.getByText(`${MONITOR_COUNT} monitors selected`).waitFor();
-  await press(page, "Clear selection");
+  await clickButton(page, "Clear selection");
   await page.getByRole("button", { name: `Show ${MONITOR_COUNT} monitors` }).click();
   await expectCount(".matrix .name a", MONITOR_COUNT);
 }
 
-async function monitorPageLeadsToIncidentFacts() {
+async function monitorPageLinksToIncidentDetails() {
   await page.getByRole("link", { name: "shop-4", exact: true }).click();
   await page
     .locator(".head + .open-incidents a", { hasText: /shop-4 is down.*Alert sent/ })
-    .click(WITHIN);
+    .click(WAIT_OPTIONS);
   await page
     .locator(".headline")
     .getByRole("link", { name: `${shop}/4` })
-    .waitFor(WITHIN);
+    .waitFor(WAIT_OPTIONS);
   assert.equal(
     await page.getByRole("link", { name: "Open runbook" }).getAttribute("href"),
     RUNBOOK,
   );
-  await page.locator(".evidence").getByText("Response body (excerpt)").waitFor(WITHIN);
-  await inspectBothSizes(page, "cause-incident");
+  await page.locator(".evidence").getByText("Response body (excerpt)").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "cause-incident");
   return page.url().split("/").at(-1);
 }
 
@@ -74,17 +82,18 @@ async function unsilencingEndsEverySilence(incidentId) {
     { matchers: { monitors: ["other"] } },
   ];
   for (const [index, scope] of scopes.entries()) {
-    await call("POST", "/silences", {
+    await callApi("POST", "/silences", {
       comment: `silence ${index}`,
       ends_at: new Date(Date.now() + (index + 1) * 3_600_000).toISOString(),
       ...scope,
     });
   }
-  await press(page, "End silence");
-  await press(page.getByRole("alertdialog", { name: "silence 1" }), "End silence");
-  await page.getByText("Not silenced").waitFor(WITHIN);
+
+  await clickButton(page, "End silence");
+  await clickButton(page.getByRole("alertdialog", { name: "silence 1" }), "End silence");
+  await page.getByText("Not silenced").waitFor(WAIT_OPTIONS);
   assert.deepEqual(
-    (await list("/silences?active=true")).map(({ comment }) => comment),
+    (await listItems("/silences?active=true")).map(({ comment }) => comment),
     ["silence 4"],
   );
 }
@@ -92,11 +101,11 @@ async function unsilencingEndsEverySilence(incidentId) {
 async function signInReturnsToIncident(incidentId) {
   const visitor = await newPage();
   await visitor.goto(`${BASE}/#incident-${incidentId}`);
-  await visitor.getByText("Sign in to view this incident").waitFor(WITHIN);
+  await visitor.getByText("Sign in to view this incident").waitFor(WAIT_OPTIONS);
   await visitor.getByLabel("Email").fill(EMAIL);
   await visitor.getByLabel("Password").fill(PASSWORD);
-  await press(visitor, "Sign in");
-  await visitor.getByRole("heading", { name: "shop-4" }).waitFor(WITHIN);
+  await clickButton(visitor, "Sign in");
+  await visitor.getByRole("heading", { name: "shop-4" }).waitFor(WAIT_OPTIONS);
   await visitor.context().close();
 }
 
@@ -107,15 +116,16 @@ async function incidentListCollapsesAndFilters() {
   await page.getByText(`Show ${MONITOR_COUNT} incidents`).click();
   await expectCount(".members li", MONITOR_COUNT);
   assert.equal(await page.getByText("No alert sent").count(), 0);
-  await inspectBothSizes(page, "cause-list");
+  await auditBothViewports(page, "cause-list");
 
   await page.getByLabel("Search incidents").fill("warehouse");
-  await noMatches.waitFor(WITHIN);
+  await noMatches.waitFor(WAIT_OPTIONS);
   await page.getByLabel("Search incidents").fill("shop-3");
   await expectCount(".incident-list li", 1);
+
   await page.getByLabel("To", { exact: true }).fill("2020-01-01");
   await page.reload();
-  await noMatches.waitFor(WITHIN);
+  await noMatches.waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByLabel("Search incidents").inputValue(), "shop-3");
   await page.getByLabel("To", { exact: true }).fill(new Date().toISOString().slice(0, 10));
   await expectCount(".incident-list li", 1);
@@ -123,16 +133,18 @@ async function incidentListCollapsesAndFilters() {
 
 async function groupIsAcknowledgedFromItsRow() {
   await page.locator(".incident-list li > a").click();
-  await press(page, "Acknowledge");
-  await press(page, "Acknowledge all");
+  await clickButton(page, "Acknowledge");
+  await clickButton(page, "Acknowledge all");
   await page.getByRole("link", { name: "Monitors", exact: true }).click();
-  await page.locator(".banner.down", { hasText: "Alert sent · Acknowledged" }).waitFor(WITHIN);
+  await page
+    .locator(".banner.down", { hasText: "Alert sent · Acknowledged" })
+    .waitFor(WAIT_OPTIONS);
 }
 
 await dashboardShowsOneCause();
-const incidentId = await monitorPageLeadsToIncidentFacts();
+const incidentId = await monitorPageLinksToIncidentDetails();
 await unsilencingEndsEverySilence(incidentId);
 await signInReturnsToIncident(incidentId);
 await incidentListCollapsesAndFilters();
 await groupIsAcknowledgedFromItsRow();
-await finish();
+await finishTest();

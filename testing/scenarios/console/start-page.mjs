@@ -1,90 +1,107 @@
-// Reads what is wrong, where and since when from the start page, and sorts its list.
+// Checks that the dashboard shows each problem with its location and start time, and tests sorting.
 //
-// testing/harness/fleet/test_start_page.py causes each situation, and then writes a line about it to standard input.
+// testing/harness/fleet/test_start_page.py causes each situation, and then describes it in a line
+// of JSON on stdin.
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
-import { BASE, REFUSALS, finish, inspectBothSizes, open } from "./browser.mjs";
+import {
+  BASE,
+  expectedErrorStatuses,
+  finishTest,
+  auditBothViewports,
+  signInAsOwner,
+} from "./browser.mjs";
 
-const PATIENT = { timeout: 90_000 };
-/** A start may lie this far from the fault: a heartbeat before it, or the wait for a notification after it. */
+const LONG_WAIT_OPTIONS = { timeout: 90_000 };
+/** The displayed start can be early by an agent heartbeat, or late by the notification delay. */
 const TOLERANCE_MS = 20_000;
 
-const page = await open();
-const situation = page.getByRole("region", { name: "Current status" });
-const tile = (region, state, text) =>
-  page.locator(`.region-tiles .${state}`, { hasText: region }).getByText(text).waitFor(PATIENT);
+const page = await signInAsOwner();
+const statusSection = page.getByRole("region", { name: "Current status" });
+const waitForRegionTile = (region, state, text) =>
+  page
+    .locator(`.region-tiles .${state}`, { hasText: region })
+    .getByText(text)
+    .waitFor(LONG_WAIT_OPTIONS);
 
-/** Waits for a line that says this, and holds its time against the truth. */
-async function read(selector, text, began) {
-  const line = situation.locator(selector, { hasText: text }).first();
-  await line.waitFor(PATIENT).catch(async (error) => {
+/** Waits for a status line that contains `text`, and checks the start time that it shows. */
+async function expectProblem(selector, text, startedAt) {
+  const line = statusSection.locator(selector, { hasText: text }).first();
+  await line.waitFor(LONG_WAIT_OPTIONS).catch(async (error) => {
     throw new Error(`No ${selector} says ${text}:\n${await page.locator("main").innerText()}`, {
       cause: error,
     });
   });
+
   const since = await line.locator("time").first().getAttribute("datetime");
   assert.ok(
-    Math.abs(Date.parse(since) - began) < TOLERANCE_MS,
+    Math.abs(Date.parse(since) - startedAt) < TOLERANCE_MS,
     `${text} did not begin at ${since}`,
   );
-  assert.equal(await situation.locator(".banner.up").count(), 0);
+  assert.equal(await statusSection.locator(".banner.up").count(), 0);
 }
 
-async function calm({ place }) {
+async function expectHealthy({ place }) {
   await page.goto(`${BASE}/ui/`);
-  const green = situation.locator(".banner.up", { hasText: "All 2 monitors are up" });
-  await green.waitFor(PATIENT);
-  await tile(place, "up", "2 up");
-  await page.locator(".matrix .bars .up").nth(1).waitFor(PATIENT);
-  REFUSALS.push("503");
+  const healthyBanner = statusSection.locator(".banner.up", { hasText: "All 2 monitors are up" });
+  await healthyBanner.waitFor(LONG_WAIT_OPTIONS);
+  await waitForRegionTile(place, "up", "2 up");
+  await page.locator(".matrix .bars .up").nth(1).waitFor(LONG_WAIT_OPTIONS);
+
+  expectedErrorStatuses.push("503");
   await page.route("**/api/v1/agents?*", (route) => route.fulfill({ status: 503 }));
-  await situation.getByRole("alert").waitFor(PATIENT);
+  await statusSection.getByRole("alert").waitFor(LONG_WAIT_OPTIONS);
   assert.equal(
     await page.locator(".banner.up, .region-tiles .up").count(),
     0,
-    "a failed load looks well",
+    "a failed request must not be shown as healthy",
   );
   await page.unrouteAll();
-  await green.waitFor(PATIENT);
+  await healthyBanner.waitFor(LONG_WAIT_OPTIONS);
 }
 
-async function slow({ place, began }) {
-  await read(".differences .degraded", new RegExp(`${place}: .*normally`), began);
-  await tile(place, "degraded", "Slow");
+async function expectSlowRegion({ place, began: startedAt }) {
+  await expectProblem(".differences .degraded", new RegExp(`${place}: .*normally`), startedAt);
+  await waitForRegionTile(place, "degraded", "Slow");
 }
 
-async function outage({ place, began }) {
-  await read(".banner.down", new RegExp(`login is down.*${place}`), began);
-  await tile(place, "down", "1 down");
+async function expectOutage({ place, began: startedAt }) {
+  await expectProblem(".banner.down", new RegExp(`login is down.*${place}`), startedAt);
+  await waitForRegionTile(place, "down", "1 down");
   await page
     .locator(".matrix .row.down", { hasText: "Down for" })
     .locator(".bars .down")
-    .waitFor(PATIENT);
+    .waitFor(LONG_WAIT_OPTIONS);
 }
 
-const channel = ({ place, began }) =>
-  read(".banner.degraded", `Notifications to ${place} are failing`, began);
+const expectFailingChannel = ({ place, began: startedAt }) =>
+  expectProblem(".banner.degraded", `Notifications to ${place} are failing`, startedAt);
 
-async function offline({ place, began }) {
-  await read(".banner.degraded", new RegExp(`${place}.* offline|offline.* ${place}`), began);
-  await tile(place, "degraded", "Offline");
+async function expectOfflineRegion({ place, began: startedAt }) {
+  await expectProblem(
+    ".banner.degraded",
+    new RegExp(`${place}.* offline|offline.* ${place}`),
+    startedAt,
+  );
+  await waitForRegionTile(place, "degraded", "Offline");
   await page
     .locator(".matrix .row", { hasText: "cart" })
     .getByText("no agent online")
-    .waitFor(PATIENT);
-  await inspectBothSizes(page, "start-page");
+    .waitFor(LONG_WAIT_OPTIONS);
+  await auditBothViewports(page, "start-page");
 }
 
-async function sorting({ place }) {
+async function checkSorting({ place }) {
   const expectOrder = (names) =>
     page.waitForFunction(
-      (wanted) =>
+      (expectedNames) =>
         [...document.querySelectorAll(".matrix .name a")].map((link) => link.textContent).join() ===
-        wanted,
+        expectedNames,
       names,
-      PATIENT,
+      LONG_WAIT_OPTIONS,
     );
   await expectOrder("login,cart");
+
   const clicks = [
     ["Monitor", "name", "cart,login"],
     ["Uptime", "uptime", "login,cart"],
@@ -97,6 +114,7 @@ async function sorting({ place }) {
     await expectOrder(names);
     assert.equal(new URL(page.url()).searchParams.get("sort"), sort);
   }
+
   await page.reload();
   await expectOrder("cart,login");
   await page
@@ -106,17 +124,24 @@ async function sorting({ place }) {
   await expectOrder("login");
 
   await page.goto(`${BASE}/ui/compare?range=1h`);
-  await page.locator(".tile.down", { hasText: "Down now" }).first().waitFor(PATIENT);
+  await page.locator(".tile.down", { hasText: "Down now" }).first().waitFor(LONG_WAIT_OPTIONS);
   assert.equal(page.url(), `${BASE}/ui/regions?range=1h`);
   await page.goto(`${BASE}/ui/monitors/login`);
-  await page.locator(".uptimes").waitFor(PATIENT);
+  await page.locator(".uptimes").waitFor(LONG_WAIT_OPTIONS);
 }
 
-const STEPS = { calm, slow, outage, channel, offline, sorting };
+const CHECKS_BY_SITUATION = {
+  calm: expectHealthy,
+  slow: expectSlowRegion,
+  outage: expectOutage,
+  channel: expectFailingChannel,
+  offline: expectOfflineRegion,
+  sorting: checkSorting,
+};
 console.log("ready");
 for await (const line of createInterface({ input: process.stdin })) {
-  const truth = JSON.parse(line);
-  await STEPS[truth.situation](truth);
+  const expected = JSON.parse(line);
+  await CHECKS_BY_SITUATION[expected.situation](expected);
   console.log("ready");
 }
-await finish();
+await finishTest();

@@ -1,112 +1,131 @@
-// From an empty one-host installation to a delivered alert, with few clicks and no reload.
-// Target and receiver are on a private address, which is the longest way.
+// Tests onboarding from an empty installation to a delivered alert, with few clicks and no reload.
+// The target and webhook have a private IP address, because that requires the most steps.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
-import { BASE, REFUSALS, WITHIN, finish, inspectBothSizes, newPage } from "./browser.mjs";
-import { serve } from "./monitor-form.mjs";
-import { runOnAgentHost, setOnControlPlane, startAgent, stopAgent, written } from "./one-host.mjs";
-import { call, list, press } from "./steps.mjs";
+import {
+  BASE,
+  expectedErrorStatuses,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  newPage,
+} from "./browser.mjs";
+import { startJsonServer } from "./monitor-form.mjs";
+import {
+  runOnAgentHost,
+  setEgressAllowlist,
+  startAgent,
+  stopAgent,
+  readSetupFile,
+} from "./one-host.mjs";
+import { callApi, listItems, clickButton } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
-const MOST_CLICKS = 12;
+const MAX_CLICKS = 12;
 const receiver = new EventEmitter();
-const webhook = await serve(({ body }) => ({ heard: receiver.emit("message", JSON.parse(body)) }));
+const webhook = await startJsonServer(({ body }) => ({
+  heard: receiver.emit("message", JSON.parse(body)),
+}));
 const nextMessage = async () =>
-  (await once(receiver, "message", { signal: AbortSignal.timeout(WITHIN.timeout) }))[0];
+  (await once(receiver, "message", { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) }))[0];
 let isBroken = false;
-const target = await serve(() => (isBroken ? undefined : {}));
-const step = (page, name) => page.locator(".step", { has: page.getByRole("heading", { name }) });
-const ticked = (page, name) => page.locator(".step.ticked > h2", { hasText: name }).waitFor(WITHIN);
+const target = await startJsonServer(() => (isBroken ? undefined : {}));
+const setupStep = (page, name) =>
+  page.locator(".step", { has: page.getByRole("heading", { name }) });
+const waitForCompletedStep = (page, name) =>
+  page.locator(".step.ticked > h2", { hasText: name }).waitFor(WAIT_OPTIONS);
 
-/** Clicks into the field, as a person must. */
-async function enter(page, label, text) {
+/** Clicks the field before typing, so that the click is counted as it would be for a user. */
+async function clickAndType(page, label, text) {
   await page.getByLabel(label).click();
   await page.keyboard.insertText(text);
 }
 
-/** Presses the first Copy button, and returns what a paste would give. */
-async function copied(within) {
-  await within.getByRole("button", { name: "Copy", exact: true }).first().click();
-  await within.getByRole("button", { name: "Copied" }).waitFor();
-  return within.page().evaluate(() => globalThis.clipboard.readText());
+/** Clicks the first Copy button, and returns the clipboard's contents. */
+async function copyToClipboard(scope) {
+  await scope.getByRole("button", { name: "Copy", exact: true }).first().click();
+  await scope.getByRole("button", { name: "Copied" }).waitFor();
+  return scope.page().evaluate(() => globalThis.clipboard.readText());
 }
 
-async function wrongCodeIsAskedFor() {
-  REFUSALS.push("403");
+async function wrongSetupCodeIsRejected() {
+  expectedErrorStatuses.push("403");
   const page = await newPage({ colorScheme: "dark" });
   await page.goto(`${BASE}/`);
   await page.getByLabel("Setup code").waitFor();
+
   await page.goto(`${BASE}/ui/#setup=wrong`);
   await page.waitForURL(`${BASE}/ui/`);
   await page.reload();
   await page.getByText("Create the first account").waitFor();
   assert.equal(await page.getByLabel("Setup code").count(), 0, "the code survives a reload");
+
   await page.getByLabel("Email").fill(EMAIL);
   await page.getByLabel("Password").fill(PASSWORD);
-  await press(page, "Create account");
+  await clickButton(page, "Create account");
   await page.locator(".field.refused", { hasText: "Setup code" }).waitFor();
-  await inspectBothSizes(page, "start-0-code");
+  await auditBothViewports(page, "start-0-code");
   await page.context().close();
 }
 
 async function register(page) {
-  await page.goto(await written("address"));
+  await page.goto(await readSetupFile("address"));
   await page.getByText("Create the first account").waitFor();
   assert.equal(new URL(page.url()).hash, "");
-  await enter(page, "Email", EMAIL);
-  await enter(page, "Password", PASSWORD);
-  await press(page, "Create account");
-  await page.getByText("Waiting for the local agent").waitFor(WITHIN);
-  await inspectBothSizes(page, "start-1-waiting");
+  await clickAndType(page, "Email", EMAIL);
+  await clickAndType(page, "Password", PASSWORD);
+  await clickButton(page, "Create account");
+  await page.getByText("Waiting for the local agent").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "start-1-waiting");
   await startAgent();
-  await ticked(page, "Install an agent");
+  await waitForCompletedStep(page, "Install an agent");
   await page.locator("nav").getByText("1 region").waitFor();
 }
 
-async function nameTarget(page) {
-  await enter(page, "Website or API", target);
-  await press(page, "Start monitoring");
-  await page.getByText("127.0.0.1 is a private address").waitFor(WITHIN);
-  await inspectBothSizes(page, "start-2-private-target");
-  await runOnAgentHost(await copied(step(page, "Add a monitor")));
-  await press(page, "Check now");
-  await ticked(page, "Add a monitor");
+async function addFirstMonitor(page) {
+  await clickAndType(page, "Website or API", target);
+  await clickButton(page, "Start monitoring");
+  await page.getByText("127.0.0.1 is a private address").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "start-2-private-target");
+  await runOnAgentHost(await copyToClipboard(setupStep(page, "Add a monitor")));
+  await clickButton(page, "Check now");
+  await waitForCompletedStep(page, "Add a monitor");
 }
 
-async function getTestMessage(page) {
-  await enter(page, "URL", webhook);
-  await press(page, "Add and send a test");
-  await page.getByText("Notifications to private addresses are blocked").waitFor(WITHIN);
+async function sendTestNotification(page) {
+  await clickAndType(page, "URL", webhook);
+  await clickButton(page, "Add and send a test");
+  await page.getByText("Notifications to private addresses are blocked").waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByText("Setup complete").count(), 0);
-  await inspectBothSizes(page, "start-3-private-receiver");
-  await setOnControlPlane(await copied(step(page, "Set up notifications")));
-  const [message] = await Promise.all([nextMessage(), press(page, "Resend test")]);
+  await auditBothViewports(page, "start-3-private-receiver");
+  await setEgressAllowlist(await copyToClipboard(setupStep(page, "Set up notifications")));
+  const [message] = await Promise.all([nextMessage(), clickButton(page, "Resend test")]);
   assert.match(message.type, /test/);
   await page.getByText("Setup complete").waitFor();
-  await inspectBothSizes(page, "start-4-ready");
+  await auditBothViewports(page, "start-4-ready");
 }
 
-async function getAlert(page) {
+async function triggerAlert(page) {
   isBroken = true;
-  const [{ id }] = await list("/monitors");
-  // In place of the wait for a regular check and its confirmation.
-  const check = () => call("POST", `/monitors/${id}/check`);
+  const [{ id }] = await listItems("/monitors");
+  // Run two checks on demand, instead of waiting for a scheduled check and its confirmation.
+  const check = () => callApi("POST", `/monitors/${id}/check`);
   const [alert] = await Promise.all([nextMessage(), check().then(check)]);
   assert.equal(alert.type, "incident.opened");
-  await step(page, "Add a monitor").locator(".badge.down").waitFor(WITHIN);
+  await setupStep(page, "Add a monitor").locator(".badge.down").waitFor(WAIT_OPTIONS);
 }
 
-/** No monitor changes here, so only the list of regions tells the form. */
+/** The open form must show a new region, even though no monitor update announces it. */
 async function formShowsNewRegion(page) {
-  await call("DELETE", `/monitors/${(await list("/monitors"))[0].id}`);
+  await callApi("DELETE", `/monitors/${(await listItems("/monitors"))[0].id}`);
   await page.goto(`${BASE}/ui/monitors/new`);
   await page.getByRole("checkbox", { name: "local" }).waitFor();
-  await call("POST", "/regions", { name: "office", private: true });
+  await callApi("POST", "/regions", { name: "office", private: true });
   await page.getByRole("checkbox", { name: "office", checked: false }).waitFor();
 }
 
-/** No test can count on a private name, so the answer is made up here. */
-async function privateNameAsksForItsNetwork(page) {
+/** Mocks the check result, because no hostname reliably resolves to a private address. */
+async function privateHostnamePromptsForNetwork(page) {
   const message =
     "db.internal resolves to an address that this agent's host does not allow ([egress])";
   const items = [
@@ -125,7 +144,7 @@ async function privateNameAsksForItsNetwork(page) {
       route.fulfill({ body: `${JSON.stringify({ verdict: "unknown", items, missing: [] })}\n` }),
     { times: 1 },
   );
-  await press(page, "Check from every region");
+  await clickButton(page, "Check from every region");
   for (const [typed, shown] of [
     ["10.0.0.0/8", "10.0.0.0/8"],
     ["10.0.0.7; id", "ADDRESS"],
@@ -134,21 +153,21 @@ async function privateNameAsksForItsNetwork(page) {
     await page.getByText(`sudo hyperverge-agent allow ${shown} &&`).waitFor();
   }
   await page.getByText("In a container").click();
-  await inspectBothSizes(page, "start-5-private-name");
+  await auditBothViewports(page, "start-5-private-name");
 }
 
 async function newMonitorIsNeverUpWithoutChecks(page) {
   await page.evaluate(() => {
     globalThis.contradictions = [];
-    const look = () => {
-      const denial =
+    const recordContradiction = () => {
+      const noChecksMessage =
         /No checks yet|not been checked yet|No checks in this period|first check pending/.exec(
           document.querySelector("main").textContent,
         );
-      if (denial && document.querySelector(".head .badge.up"))
-        globalThis.contradictions.push(denial[0]);
+      if (noChecksMessage && document.querySelector(".head .badge.up"))
+        globalThis.contradictions.push(noChecksMessage[0]);
     };
-    new MutationObserver(look).observe(document.body, {
+    new MutationObserver(recordContradiction).observe(document.body, {
       subtree: true,
       childList: true,
       characterData: true,
@@ -156,54 +175,55 @@ async function newMonitorIsNeverUpWithoutChecks(page) {
   });
   isBroken = false;
   await page.getByLabel("Target").fill(target);
-  await press(page, "Create monitor");
-  await page.locator(".head .badge.up").waitFor(WITHIN);
+  await clickButton(page, "Create monitor");
+  await page.locator(".head .badge.up").waitFor(WAIT_OPTIONS);
   await page.getByRole("region", { name: "Checks" }).waitFor();
   await page.getByRole("heading", { name: "Timing breakdown in local" }).waitFor();
   assert.deepEqual(await page.evaluate(() => globalThis.contradictions), []);
-  await inspectBothSizes(page, "start-6-monitor");
+  await auditBothViewports(page, "start-6-monitor");
 }
 
-async function lineAddsRegion(page) {
+async function installCommandCanBeCopied(page) {
   await page.getByRole("link", { name: "Regions", exact: true }).click();
-  await press(page, "Agents");
+  await clickButton(page, "Agents");
   await page.locator("input[list=regions]").fill("eu-west");
-  const [answer] = await Promise.all([
+  const [tokenResponse] = await Promise.all([
     page.waitForResponse((response) => response.request().method() === "POST"),
-    press(page, "Generate install command"),
+    clickButton(page, "Generate install command"),
   ]);
-  const { install_line, install_note } = await answer.json();
-  assert.equal(await copied(page.locator(".install")), install_line);
+  const { install_line, install_note } = await tokenResponse.json();
+  assert.equal(await copyToClipboard(page.locator(".install")), install_line);
   await page.getByText(install_note).waitFor();
-  await inspectBothSizes(page, "start-7-line");
+  await auditBothViewports(page, "start-7-line");
 }
 
-await wrongCodeIsAskedFor();
+await wrongSetupCodeIsRejected();
 const page = await newPage({ permissions: ["clipboard-read"] });
-const count = { clicks: 0, loads: 0 };
+const counts = { clicks: 0, loads: 0 };
 page.on("load", () => {
-  count.loads += 1;
+  counts.loads += 1;
 });
 await page.exposeFunction("countClick", () => {
-  count.clicks += 1;
+  counts.clicks += 1;
 });
 await page.addInitScript(() => {
   addEventListener("pointerdown", () => globalThis.countClick());
-  // A new installation has plain HTTP, where pages get no clipboard.
+  // New installations use plain HTTP, where the Clipboard API is unavailable. Simulate that.
   globalThis.clipboard = navigator.clipboard;
   delete Navigator.prototype.clipboard;
 });
-for (const act of [register, nameTarget, getTestMessage, getAlert]) await act(page);
+for (const runStep of [register, addFirstMonitor, sendTestNotification, triggerAlert])
+  await runStep(page);
 assert.ok(
-  count.clicks > 0 && count.clicks <= MOST_CLICKS && count.loads === 1,
-  JSON.stringify(count),
+  counts.clicks > 0 && counts.clicks <= MAX_CLICKS && counts.loads === 1,
+  JSON.stringify(counts),
 );
-for (const act of [
+for (const runStep of [
   formShowsNewRegion,
-  privateNameAsksForItsNetwork,
+  privateHostnamePromptsForNetwork,
   newMonitorIsNeverUpWithoutChecks,
-  lineAddsRegion,
+  installCommandCanBeCopied,
 ])
-  await act(page);
+  await runStep(page);
 await stopAgent();
-await finish();
+await finishTest();

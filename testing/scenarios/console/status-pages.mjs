@@ -1,83 +1,88 @@
-// Maintenance windows, status pages and posts, typed key by key. Wherever a form shows an example, the example is typed.
+// Tests maintenance windows, status pages and posts with real keystrokes. Wherever a form shows an
+// example, the test enters it, so that the examples are known to be valid.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import {
   BASE,
-  WITHIN,
+  WAIT_OPTIONS,
   browser,
-  finish,
-  inspect,
-  inspectBothSizes,
+  finishTest,
+  auditPage,
+  auditBothViewports,
   newPage,
-  open,
-  openAs,
+  signInAsOwner,
+  inviteAndSignIn,
 } from "./browser.mjs";
-import { pressAndAgree, typeExamples } from "./steps.mjs";
+import { clickAndConfirm, typeExamples } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
-const PUBLIC = `${BASE}/status/store`;
-const SCRIPT = "top.ran=true";
-const LOGO = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 9 9" onload="${SCRIPT}"><script>${SCRIPT}</script><path d="M0 9l4.5-9L9 9z" fill="teal"/></svg>`;
-const HOSTILE = `<img src=x onerror="${SCRIPT}"> [click](javascript:${SCRIPT})\n\n<script>${SCRIPT}</script>`;
+const PUBLIC_URL = `${BASE}/status/store`;
+const XSS_SCRIPT = "top.ran=true";
+const XSS_LOGO = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 9 9" onload="${XSS_SCRIPT}"><script>${XSS_SCRIPT}</script><path d="M0 9l4.5-9L9 9z" fill="teal"/></svg>`;
+const XSS_MARKDOWN = `<img src=x onerror="${XSS_SCRIPT}"> [click](javascript:${XSS_SCRIPT})\n\n<script>${XSS_SCRIPT}</script>`;
 
 let token = "";
-async function call(method, path, body) {
-  const answer = await fetch(`${BASE}/api/v1/${path}`, {
+async function callApi(method, path, body) {
+  const response = await fetch(`${BASE}/api/v1/${path}`, {
     method,
     body: JSON.stringify(body),
     headers: { "Content-Type": "application/json", Authorization: `Bearer ${token}` },
   });
-  assert.ok(answer.ok, await answer.clone().text());
-  return answer.json();
+  assert.ok(response.ok, await response.clone().text());
+  return response.json();
 }
-const newest = async (path) => (await call("GET", path)).items[0];
+const latestItem = async (path) => (await callApi("GET", path)).items[0];
 const field = (scope, label) => scope.locator(`.field:has(> .label:text-is("${label}"))`);
 const control = (scope, label) => field(scope, label).locator("input, select, textarea");
-const click = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
+const clickButton = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
 
-async function type(scope, label, text) {
+async function typeInto(scope, label, text) {
   await control(scope, label).clear();
   await control(scope, label).pressSequentially(text);
 }
 
-async function typeHint(scope, label) {
+async function typeHintExample(scope, label) {
   const [, example] = /(?:such as|for example,) (.*?)\.( |$)/i.exec(
     await field(scope, label).locator(".hint").innerText(),
   );
-  await type(scope, label, `${example}\n`);
+  await typeInto(scope, label, `${example}\n`);
 }
 
 async function typePlaceholders(scope) {
-  await scope.locator("main form").waitFor(WITHIN);
+  await scope.locator("main form").waitFor(WAIT_OPTIONS);
   await typeExamples(scope.locator("main form"));
 }
 
 async function submit(scope, name) {
-  await click(scope, name);
-  await scope.getByRole("button", { name, exact: true }).waitFor({ ...WITHIN, state: "detached" });
+  await clickButton(scope, name);
+  await scope
+    .getByRole("button", { name, exact: true })
+    .waitFor({ ...WAIT_OPTIONS, state: "detached" });
 }
 
-async function look(page, name, inspection = inspectBothSizes) {
+async function auditBothThemes(page, name, audit = auditBothViewports) {
   for (const colorScheme of ["dark", "light"]) {
     await page.emulateMedia({ colorScheme });
-    await inspection(page, `${name}-${colorScheme}`);
+    await audit(page, `${name}-${colorScheme}`);
   }
 }
 
 async function createWindow(page) {
   await page.goto(`${BASE}/ui/maintenance`);
   await typePlaceholders(page);
-  await type(page, "Monitors", "db, team:payments\n");
-  await field(page, "Monitors").getByRole("alert").waitFor(WITHIN);
+  await typeInto(page, "Monitors", "db, team:payments\n");
+  await field(page, "Monitors").getByRole("alert").waitFor(WAIT_OPTIONS);
+
   await control(page, "Monitors").clear();
-  await typeHint(page, "Labels");
-  await page.getByText("Matches no monitor").waitFor(WITHIN);
-  await type(page, "Labels", "team:core,");
-  await field(page, "Labels").getByRole("alert").waitFor(WITHIN);
+  await typeHintExample(page, "Labels");
+  await page.getByText("Matches no monitor").waitFor(WAIT_OPTIONS);
+  await typeInto(page, "Labels", "team:core,");
+  await field(page, "Labels").getByRole("alert").waitFor(WAIT_OPTIONS);
+
   await control(page, "Labels").clear();
-  await click(page, "Remove db");
-  await page.getByText("Matches 1 monitor: cards").waitFor(WITHIN);
+  await clickButton(page, "Remove db");
+  await page.getByText("Matches 1 monitor: cards").waitFor(WAIT_OPTIONS);
   for (const [label, hour] of [
     ["From", "02"],
     ["Until", "04"],
@@ -86,14 +91,16 @@ async function createWindow(page) {
     await page.keyboard.press("ArrowRight");
     await page.keyboard.type(`${hour}00A`);
   }
-  await type(page, "Time zone", "Europe/Berlin");
+
+  await typeInto(page, "Time zone", "Europe/Berlin");
   await control(page, "Repeats").selectOption("every month");
-  await click(page, "Create");
-  await page.getByText("Select at least one day to repeat on").waitFor(WITHIN);
-  await typeHint(page, "Days of the month");
-  await click(page, "Create");
-  await page.getByText("first Sunday, last Friday, day 15 of each month").waitFor(WITHIN);
-  const { starts_at, ends_at } = await newest("maintenance-windows");
+  await clickButton(page, "Create");
+  await page.getByText("Select at least one day to repeat on").waitFor(WAIT_OPTIONS);
+
+  await typeHintExample(page, "Days of the month");
+  await clickButton(page, "Create");
+  await page.getByText("first Sunday, last Friday, day 15 of each month").waitFor(WAIT_OPTIONS);
+  const { starts_at, ends_at } = await latestItem("maintenance-windows");
   assert.deepEqual(
     [starts_at, ends_at].map(Date.parse),
     ["2099-07-05T00:00Z", "2099-07-05T02:00Z"].map(Date.parse),
@@ -101,116 +108,126 @@ async function createWindow(page) {
 }
 
 async function saveUnchanged(page, text, path) {
-  const before = await newest(path);
-  await click(page.locator("li", { hasText: text }), "Edit");
+  const before = await latestItem(path);
+  await clickButton(page.locator("li", { hasText: text }), "Edit");
   await submit(page, "Save");
-  assert.deepEqual(await newest(path), before);
-  await click(page.locator("li", { hasText: text }), "Edit");
+  assert.deepEqual(await latestItem(path), before);
+  await clickButton(page.locator("li", { hasText: text }), "Edit");
 }
 
 async function changeWindow(page) {
   await saveUnchanged(page, "Database upgrade", "maintenance-windows");
-  await click(page, "Remove first sunday");
-  await type(page, "Days of the month", "2nd Tuesday\n");
-  await look(page, "window-form");
+  await clickButton(page, "Remove first sunday");
+  await typeInto(page, "Days of the month", "2nd Tuesday\n");
+  await auditBothThemes(page, "window-form");
   await submit(page, "Save");
-  await page.getByText("last Friday, day 15, second Tuesday of each month").waitFor(WITHIN);
+  await page.getByText("last Friday, day 15, second Tuesday of each month").waitFor(WAIT_OPTIONS);
   assert.equal(await page.locator("li", { hasText: "Database upgrade" }).count(), 1);
 }
 
-async function silence(page) {
-  await click(page, "Silence");
-  await type(page, "Reason", "Known");
-  await type(page, "Monitors", "*");
-  await click(page, "Create");
-  const line = page.locator("li", { hasText: "Silence for all monitors" });
-  await click(line, "Edit");
-  await type(line, "Reason", "Known fault");
-  await submit(line, "Save");
-  await submit(line, "End");
-  const { comment, state } = await newest("silences");
+async function createEditAndEndSilence(page) {
+  await clickButton(page, "Silence");
+  await typeInto(page, "Reason", "Known");
+  await typeInto(page, "Monitors", "*");
+  await clickButton(page, "Create");
+  const row = page.locator("li", { hasText: "Silence for all monitors" });
+  await clickButton(row, "Edit");
+  await typeInto(row, "Reason", "Known fault");
+  await submit(row, "Save");
+  await submit(row, "End");
+  const { comment, state } = await latestItem("silences");
   assert.deepEqual([comment, state], ["Known fault", "expired"]);
 }
 
 async function createPage(page, site) {
   await page.goto(`${BASE}/ui/status-pages`);
-  await click(page, "New page");
-  for (const name of ["Add a link", "Add a region"]) await click(page, name);
+  await clickButton(page, "New page");
+  for (const name of ["Add a link", "Add a region"]) await clickButton(page, name);
   await control(page, "Region").selectOption("eu-west");
   await typePlaceholders(page);
-  await type(page, "Monitors", "cards, db\n");
+  await typeInto(page, "Monitors", "cards, db\n");
   await control(page, "Status").selectOption({ label: "Degraded performance" });
-  await page.frameLocator("iframe").getByText("Degraded performance").first().waitFor(WITHIN);
+  await page.frameLocator("iframe").getByText("Degraded performance").first().waitFor(WAIT_OPTIONS);
+
   await control(page, "Status").selectOption("automatic");
-  for (const label of ["IP allowlist", "Allow embedding on"]) await typeHint(page, label);
+  for (const label of ["IP allowlist", "Allow embedding on"]) await typeHintExample(page, label);
   await control(page, "Logo").setInputFiles({
     name: "logo.svg",
     mimeType: "image/svg+xml",
-    buffer: Buffer.from(LOGO),
+    buffer: Buffer.from(XSS_LOGO),
   });
-  await page.frameLocator("iframe").locator("header img").waitFor(WITHIN);
-  await look(page, "page-form");
+  await page.frameLocator("iframe").locator("header img").waitFor(WAIT_OPTIONS);
+  await auditBothThemes(page, "page-form");
+
   await submit(page, "Save");
-  const { parts, groups, response_times } = await newest("status-pages");
+  const { parts, groups, response_times } = await latestItem("status-pages");
   assert.deepEqual(
     [parts[0].monitors, groups, response_times],
     [["cards", "db"], [], [{ region: "eu-west", label: "Europe" }]],
   );
+
   await saveUnchanged(page, "/status/store", "status-pages");
   await control(page, "Custom domain").clear();
-  await type(page, "IP allowlist", "127.0.0.1\n");
-  await type(page, "Allow embedding on", `${site}\n`);
+  await typeInto(page, "IP allowlist", "127.0.0.1\n");
+  await typeInto(page, "Allow embedding on", `${site}\n`);
   await submit(page, "Save");
 }
 
 async function writePosts(page) {
-  await click(page, "New post");
-  await click(page, "Scheduled maintenance");
+  await clickButton(page, "New post");
+  await clickButton(page, "Scheduled maintenance");
   await typePlaceholders(page);
-  await type(page, "Message", "Expect:\n- a short pause\n- no lost orders");
+  await typeInto(page, "Message", "Expect:\n- a short pause\n- no lost orders");
   await submit(page, "Post");
   await page.goto(`${BASE}/ui/incidents`);
-  await page.locator("main a[href*='/incidents/']", { hasText: "cards" }).first().click(WITHIN);
-  await click(page, "New post");
+  await page
+    .locator("main a[href*='/incidents/']", { hasText: "cards" })
+    .first()
+    .click(WAIT_OPTIONS);
+  await clickButton(page, "New post");
   assert.ok(await page.getByRole("checkbox", { name: "Payments API" }).isChecked());
+
   await control(page, "Status").selectOption("found");
   await control(page, "Impact").selectOption("degraded");
-  await typeHint(page, "Message");
-  await look(page, "incident-post");
+  await typeHintExample(page, "Message");
+  await auditBothThemes(page, "incident-post");
+
   await submit(page, "Post");
   await page.reload();
-  await click(page, "Add an update");
+  await clickButton(page, "Add an update");
   assert.equal(await control(page, "Impact").inputValue(), "degraded");
-  await type(page, "Message", HOSTILE);
+
+  await typeInto(page, "Message", XSS_MARKDOWN);
   await submit(page, "Post");
   assert.deepEqual(
-    (await newest("status-posts")).updates.map(({ state }) => state),
+    (await latestItem("status-posts")).updates.map(({ state }) => state),
     ["found", "found"],
   );
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
+
   await page.goto(`${BASE}/ui/status-pages`);
-  await click(page, "New post");
+  await clickButton(page, "New post");
   await typePlaceholders(page);
   const title = await control(page, "Title").inputValue();
-  await click(page, "Cancel");
+  await clickButton(page, "Cancel");
   await saveUnchanged(page, "Issues with Payments API", "status-posts");
-  await type(page, "Title", title);
-  await look(page, "post-form");
+  await typeInto(page, "Title", title);
+  await auditBothThemes(page, "post-form");
   await submit(page, "Save");
 }
 
-/** The public page is cached, and a visitor gets the older version while the next one is rendered. */
-async function published(what, isThere) {
-  const deadline = Date.now() + WITHIN.timeout;
-  while (!(await isThere(await fetch(PUBLIC))))
-    assert.ok(Date.now() < deadline, `the public page lacks ${what}`);
+/** Polls the public page, because its cache serves the old version while the new one renders. */
+async function waitForPublicPage(description, isReady) {
+  const deadline = Date.now() + WAIT_OPTIONS.timeout;
+  while (!(await isReady(await fetch(PUBLIC_URL))))
+    assert.ok(Date.now() < deadline, `the public page lacks ${description}`);
 }
-const publishedText = (text) =>
-  published(text, async (answer) => (await answer.text()).includes(text));
+const waitForPublicText = (text) =>
+  waitForPublicPage(text, async (response) => (await response.text()).includes(text));
 
-async function visit(page) {
+async function checkPublicPage(page) {
   const at = new Date(Date.now() - 10 * 86_400_000).toISOString();
-  await call("POST", "status-posts", {
+  await callApi("POST", "status-posts", {
     page: "store",
     kind: "incident",
     title: "Slow refunds",
@@ -218,8 +235,9 @@ async function visit(page) {
     starts_at: at,
     updates: [{ at, state: "over", text: "Refunds are fast again." }],
   });
-  await publishedText("Slow refunds");
-  await page.goto(PUBLIC);
+  await waitForPublicText("Slow refunds");
+
+  await page.goto(PUBLIC_URL);
   assert.equal(
     await page.getByRole("link", { name: "a link" }).getAttribute("href"),
     "https://example.com/",
@@ -228,48 +246,49 @@ async function visit(page) {
     "Slow refunds",
     "Card payments failing",
   ]);
+
   await page.locator(".posts a").first().click();
-  await page.getByText("Refunds are fast again.").waitFor(WITHIN);
+  await page.getByText("Refunds are fast again.").waitFor(WAIT_OPTIONS);
   await page.getByText("Database upgrade").click();
-  await look(page, "public");
-  for (const channels of [
+  await auditBothThemes(page, "public");
+  for (const rgb of [
     [255, 255, 0],
     [0, 0, 128],
   ]) {
-    const colour = Buffer.from(channels).toString("hex");
-    await call("PATCH", "status-pages/store", { colour });
-    await publishedText(colour);
+    const colour = Buffer.from(rgb).toString("hex");
+    await callApi("PATCH", "status-pages/store", { colour });
+    await waitForPublicText(colour);
     await page.reload();
     assert.equal(
       await page.evaluate(() => getComputedStyle(document.documentElement).borderTopColor),
-      `rgb(${channels.join(", ")})`,
+      `rgb(${rgb.join(", ")})`,
     );
-    await look(page, `public-${colour}`, inspect);
+    await auditBothThemes(page, `public-${colour}`, auditPage);
   }
 }
 
 /** An exported page has no Content Security Policy, so it must be safe without one. */
-async function runsNoScript() {
+async function injectedScriptsDoNotRun() {
   const page = await browser.newPage({ bypassCSP: true });
-  await page.goto(PUBLIC);
+  await page.goto(PUBLIC_URL);
   await page.locator("header img").evaluate((image) => image.decode());
-  await page.getByText(`<script>${SCRIPT}</script>`).waitFor(WITHIN);
+  await page.getByText(`<script>${XSS_SCRIPT}</script>`).waitFor(WAIT_OPTIONS);
   assert.equal(await page.locator("main :is(img, script, [href^=javascript])").count(), 0);
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
   await page.close();
 }
 
-async function framingSite() {
+async function startEmbeddingSite() {
   const server = createServer((_, response) =>
     response
       .writeHead(200, { "Content-Type": "text/html" })
-      .end(`<iframe src="${PUBLIC}"></iframe>`),
+      .end(`<iframe src="${PUBLIC_URL}"></iframe>`),
   );
   await once(server.listen(0, "127.0.0.1"), "listening");
   return `http://127.0.0.1:${server.address().port}`;
 }
 
-async function isFramedBy(site) {
+async function canBeEmbeddedBy(site) {
   const page = await browser.newPage();
   await page.goto(site);
   const count = await page.frameLocator("iframe").getByText("Subscribe to updates").count();
@@ -278,125 +297,132 @@ async function isFramedBy(site) {
 }
 
 async function viewerSeesNoButtons(owner) {
-  const page = await openAs(owner, "viewer");
-  for (const place of ["Maintenance", "Status pages"]) {
-    await page.getByRole("link", { name: place }).click();
-    await page.getByRole("heading", { name: place, exact: true }).waitFor(WITHIN);
-    await page.getByText("Database upgrade").waitFor(WITHIN);
+  const page = await inviteAndSignIn(owner, "viewer");
+  for (const section of ["Maintenance", "Status pages"]) {
+    await page.getByRole("link", { name: section }).click();
+    await page.getByRole("heading", { name: section, exact: true }).waitFor(WAIT_OPTIONS);
+    await page.getByText("Database upgrade").waitFor(WAIT_OPTIONS);
     assert.deepEqual(await page.locator("main button").allInnerTexts(), []);
   }
   await page.context().close();
 }
 
-async function cancelWork(page) {
+async function cancelMaintenance(page) {
   await page.goto(`${BASE}/ui/status-pages`);
-  await click(page, "Cancel maintenance");
+  await clickButton(page, "Cancel maintenance");
   await submit(page, "Post");
-  await page.locator(".badge", { hasText: "Cancelled" }).waitFor(WITHIN);
-  await publishedText("Cancelled");
+  await page.locator(".badge", { hasText: "Cancelled" }).waitFor(WAIT_OPTIONS);
+  await waitForPublicText("Cancelled");
 }
 
-async function protect(page) {
-  const edit = () => click(page.locator("li", { hasText: "/status/store" }), "Edit");
+async function checkPasswordProtection(page) {
+  const edit = () => clickButton(page.locator("li", { hasText: "/status/store" }), "Edit");
   await edit();
-  await type(page, "Password", "open sesame");
+  await typeInto(page, "Password", "open sesame");
   await submit(page, "Save");
   await saveUnchanged(page, "/status/store", "status-pages");
-  await published("the status 401", (answer) => answer.status === 401);
+  await waitForPublicPage("the status 401", (response) => response.status === 401);
+
   const visitor = await newPage({ javaScriptEnabled: false });
-  await visitor.goto(PUBLIC);
-  for (const [password, answer] of [
+  await visitor.goto(PUBLIC_URL);
+  for (const [password, expectedText] of [
     ["a guess", "Incorrect password. Try again."],
     ["open sesame", "Subscribe to updates"],
   ]) {
     await visitor.getByLabel("Password").fill(password);
-    await click(visitor, "View status page");
-    await visitor.getByText(answer).waitFor(WITHIN);
+    await clickButton(visitor, "View status page");
+    await visitor.getByText(expectedText).waitFor(WAIT_OPTIONS);
   }
+
   await visitor.getByRole("link", { name: "Subscribe to updates" }).click();
-  await visitor.getByLabel("Email address or webhook URL").waitFor(WITHIN);
+  await visitor.getByLabel("Email address or webhook URL").waitFor(WAIT_OPTIONS);
   await visitor.context().close();
   await page.getByLabel("Remove the password").check();
   await submit(page, "Save");
-  await publishedText("Subscribe to updates");
+  await waitForPublicText("Subscribe to updates");
 }
 
 async function replaceLogo(page) {
   await page.goto(`${BASE}/ui/status-pages`);
-  const edit = () => click(page.locator("li", { hasText: "/status/store" }), "Edit");
+  const edit = () => clickButton(page.locator("li", { hasText: "/status/store" }), "Edit");
   await edit();
-  await click(page, "Remove logo");
+  await clickButton(page, "Remove logo");
   await submit(page, "Save");
-  assert.equal((await newest("status-pages")).logo, null);
+  assert.equal((await latestItem("status-pages")).logo, null);
+
   await edit();
   await control(page, "Logo").setInputFiles({
     name: "large.svg",
     mimeType: "image/svg+xml",
-    buffer: Buffer.from(LOGO.padEnd(200_000)),
+    buffer: Buffer.from(XSS_LOGO.padEnd(200_000)),
   });
   await page.getByAltText("Logo preview").evaluate((image) => image.decode());
   await submit(page, "Save");
-  assert.match((await newest("status-pages")).logo, /^data:image\/png/);
+  assert.match((await latestItem("status-pages")).logo, /^data:image\/png/);
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
 }
 
-/** An hour ahead, an exported copy is out of date, but the live page only has a visitor with a wrong clock. */
+/** With the browser's clock an hour ahead, an exported copy is stale, but the live page isn't. */
 async function exportedCopyExpires() {
   const context = await browser.newContext();
   await context.clock.setFixedTime(Date.now() + 3_600_000);
   const visitor = await context.newPage();
-  const html = await (await visitor.goto(PUBLIC)).text();
+  const html = await (await visitor.goto(PUBLIC_URL)).text();
   assert.equal(await visitor.locator(".outdated").count(), 0);
 
   const body = html.replace('href="store/subscribe" data-href=', "href=");
-  await visitor.route(PUBLIC, (route) => route.fulfill({ contentType: "text/html", body }));
+  await visitor.route(PUBLIC_URL, (route) => route.fulfill({ contentType: "text/html", body }));
   await visitor.reload();
-  await visitor.getByRole("heading", { name: "Current status unknown" }).waitFor(WITHIN);
+  await visitor.getByRole("heading", { name: "Current status unknown" }).waitFor(WAIT_OPTIONS);
   assert.match(await visitor.getByRole("alert").textContent(), /out of date/);
   await context.close();
 }
 
 async function removeAll(page) {
   for (const text of ["Card payments failing", "/status/store"]) {
-    await pressAndAgree(page.locator("li", { hasText: text }), "Delete");
-    await page.locator("li", { hasText: text }).waitFor({ ...WITHIN, state: "detached" });
+    await clickAndConfirm(page.locator("li", { hasText: text }), "Delete");
+    await page.locator("li", { hasText: text }).waitFor({ ...WAIT_OPTIONS, state: "detached" });
   }
-  await published("the status 404", (answer) => answer.status === 404);
+  await waitForPublicPage("the status 404", (response) => response.status === 404);
   await page.goto(`${BASE}/ui/maintenance`);
-  await pressAndAgree(page, "Remove");
+  await clickAndConfirm(page, "Remove");
   await page
     .getByRole("button", { name: "Remove", exact: true })
-    .waitFor({ ...WITHIN, state: "detached" });
-  assert.equal((await newest("maintenance-windows")).state, "expired");
+    .waitFor({ ...WAIT_OPTIONS, state: "detached" });
+  assert.equal((await latestItem("maintenance-windows")).state, "expired");
 }
 
-token = (await call("POST", "auth/login", { email: EMAIL, password: PASSWORD })).access_token;
-const site = await framingSite();
-await call("POST", "monitors", { name: "db", target: site, interval: "2s" });
-await call("POST", "monitors", {
+token = (await callApi("POST", "auth/login", { email: EMAIL, password: PASSWORD })).access_token;
+const site = await startEmbeddingSite();
+await callApi("POST", "monitors", { name: "db", target: site, interval: "2s" });
+await callApi("POST", "monitors", {
   name: "cards",
   target: site,
   interval: "2s",
   expect: { status: 204 },
   labels: { team: "payments" },
 });
-const page = await open({
+const page = await signInAsOwner({
   timezoneId: "America/New_York",
   locale: "en-US",
   reducedMotion: "reduce",
 });
 await createWindow(page);
 await changeWindow(page);
-await silence(page);
+await createEditAndEndSilence(page);
 await createPage(page, site);
 await writePosts(page);
-await visit(page);
-await runsNoScript();
+await checkPublicPage(page);
+await injectedScriptsDoNotRun();
 await exportedCopyExpires();
-assert.deepEqual([await isFramedBy(site), await isFramedBy(await framingSite())], [true, false]);
+assert.deepEqual(
+  [await canBeEmbeddedBy(site), await canBeEmbeddedBy(await startEmbeddingSite())],
+  [true, false],
+);
+
 await viewerSeesNoButtons(page);
-await cancelWork(page);
-await protect(page);
+await cancelMaintenance(page);
+await checkPasswordProtection(page);
 await replaceLogo(page);
 await removeAll(page);
-await finish();
+await finishTest();

@@ -1,4 +1,4 @@
-// Typing as a person does, and asking the API what came of it.
+// Helpers that enter input as a user would, and read the results back through the API.
 import assert from "node:assert/strict";
 
 const { BASE, EMAIL, PASSWORD } = process.env;
@@ -15,44 +15,43 @@ async function request(method, path, body) {
   return text && JSON.parse(text);
 }
 
-/** A request of the owner, which must succeed. */
-export async function call(method, path, body) {
+/** Sends an API request as the owner, and fails the test on an error response. */
+export async function callApi(method, path, body) {
   headers.Authorization ??= `Bearer ${(await request("POST", "/auth/login", { email: EMAIL, password: PASSWORD })).access_token}`;
   return request(method, path, body);
 }
 
-export const list = async (path) => (await call("GET", path)).items;
+export const listItems = async (path) => (await callApi("GET", path)).items;
 
-export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
+export const clickButton = (scope, name) =>
+  scope.getByRole("button", { name, exact: true }).click();
 
-/** Presses a button that asks first, and agrees with the button of the same name. */
-export async function pressAndAgree(within, name) {
-  await press(within, name);
-  await press((within.page?.() ?? within).getByRole("alertdialog"), name);
+/** Clicks a button, and then the button with the same name in its confirmation dialog. */
+export async function clickAndConfirm(scope, name) {
+  await clickButton(scope, name);
+  await clickButton((scope.page?.() ?? scope).getByRole("alertdialog"), name);
 }
 
-export async function type(within, label, text) {
-  await within.getByLabel(label).clear();
-  await within.getByLabel(label).pressSequentially(text);
+export async function typeInto(scope, label, text) {
+  await scope.getByLabel(label).clear();
+  await scope.getByLabel(label).pressSequentially(text);
 }
 
 /** Enters the example that each field shows. */
-export async function typeExamples(within) {
-  // A field may lose its example once it has a value.
-  for (const field of await within.locator(".field[data-example]").elementHandles()) {
-    const [control, example] = [
-      await field.$("input, textarea"),
-      await field.getAttribute("data-example"),
-    ];
+export async function typeExamples(scope) {
+  // Resolve all handles first, because a field may drop `data-example` once it has a value.
+  for (const field of await scope.locator(".field[data-example]").elementHandles()) {
+    const control = await field.$("input, textarea");
+    const example = await field.getAttribute("data-example");
     await control.fill(example);
   }
 }
 
-/** Types into a picker, and presses Enter when it has its list. */
-export async function pick(within, name, text) {
-  const input = within.getByRole("combobox", { name, exact: true });
+/** Waits for a combobox's options to load, then types `text` and presses Enter. */
+export async function pickOption(scope, name, text) {
+  const input = scope.getByRole("combobox", { name, exact: true });
   await input.click();
-  await within.getByRole("listbox").waitFor();
+  await scope.getByRole("listbox").waitFor();
   await input.pressSequentially(text);
   await input.press("Enter");
 }

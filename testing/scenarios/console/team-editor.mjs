@@ -1,18 +1,26 @@
-// A team editor sets up alerting, acknowledges an alert, and is offered no action on another team's resources.
+// Checks that a team editor can set up alerting and acknowledge an alert, but is offered no actions
+// on another team's resources.
 //
 // Any HTTP 403 is logged by the browser, which also fails the test.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
-import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";
-import { createMonitor, fillMonitor, serve } from "./monitor-form.mjs";
-import { call, list, pick, press } from "./steps.mjs";
+import {
+  BASE,
+  WAIT_OPTIONS,
+  finishTest,
+  auditBothViewports,
+  signInAsOwner,
+  inviteAndSignIn,
+} from "./browser.mjs";
+import { createMonitor, fillNewMonitorForm, startJsonServer } from "./monitor-form.mjs";
+import { callApi, listItems, pickOption, clickButton } from "./steps.mjs";
 
-const ACTIONS =
+const WRITE_ACTION_LABELS =
   /^(Edit|Delete|Clone|Pause|Silence|Acknowledge|Send|Rotate|Disable|End|Remove|Check from|Run traceroute|New post|Add$|Add an update)/;
 const alerts = new EventEmitter();
 let isUp = true;
-const target = await serve(({ url }) => (isUp && url !== "/index" ? {} : null));
-const webhook = await serve(({ url }) => {
+const target = await startJsonServer(({ url }) => (isUp && url !== "/index" ? {} : null));
+const webhook = await startJsonServer(({ url }) => {
   alerts.emit(url);
   return {};
 });
@@ -21,39 +29,43 @@ async function createOtherTeam() {
   const team = "search";
   const labels = { team };
   const ends_at = new Date(Date.now() + 3_600_000).toISOString();
-  await call("POST", "/monitors", {
+  await callApi("POST", "/monitors", {
     name: "index",
     target: `${target}/index`,
     interval: "3s",
     timeout: "3s",
     labels,
   });
-  await call("POST", "/channels", {
+  await callApi("POST", "/channels", {
     name: "search-hook",
     team,
     kind: "webhook",
     config: { url: `${webhook}/search` },
   });
-  await call("POST", "/routes", {
+  await callApi("POST", "/routes", {
     name: "search-route",
     match: { labels },
     channels: ["search-hook"],
   });
-  await call("POST", "/silences", {
+  await callApi("POST", "/silences", {
     comment: "search-silence",
     matchers: { labels: { ...labels, tier: "2" } },
     ends_at,
   });
-  await call("POST", "/secrets", {
+  await callApi("POST", "/secrets", {
     name: "search-secret",
     team,
     hosts: [target],
     value: "a made-up value",
   });
-  await call("POST", "/status-pages", { name: team, title: "Search", team });
-  await call("POST", "/status-posts", { page: team, kind: "incident", title: "search-post" });
-  await call("POST", "/objectives", { name: "search-slo", labels, target: 99 });
-  await call("POST", "/report-schedules", { name: "search-report", labels, to: ["a@example.com"] });
+  await callApi("POST", "/status-pages", { name: team, title: "Search", team });
+  await callApi("POST", "/status-posts", { page: team, kind: "incident", title: "search-post" });
+  await callApi("POST", "/objectives", { name: "search-slo", labels, target: 99 });
+  await callApi("POST", "/report-schedules", {
+    name: "search-report",
+    labels,
+    to: ["a@example.com"],
+  });
 }
 
 /** Waits until the user's role and `text` have loaded, because actions appear only then. */
@@ -62,14 +74,14 @@ async function expectNoActions(page, path, text) {
   await page.goto(`${BASE}/ui${path}`);
   await (await account).finished();
   const main = page.locator("main");
-  await main.getByText(text).first().waitFor(WITHIN);
+  await main.getByText(text).first().waitFor(WAIT_OPTIONS);
   const offered = main
-    .getByRole("button", { name: ACTIONS })
-    .or(main.getByRole("link", { name: ACTIONS }));
+    .getByRole("button", { name: WRITE_ACTION_LABELS })
+    .or(main.getByRole("link", { name: WRITE_ACTION_LABELS }));
   assert.deepEqual(await offered.allInnerTexts(), [], path);
 }
 
-async function readOtherTeam(page) {
+async function otherTeamIsReadOnly(page) {
   await expectNoActions(page, "/monitors/index", "Backtest");
   await expectNoActions(page, "/notifications", "search-route");
   await expectNoActions(page, "/secrets", "search-secret");
@@ -78,14 +90,14 @@ async function readOtherTeam(page) {
   await expectNoActions(page, "/reports?part=schedules", "search-report");
 
   await page.goto(`${BASE}/ui/maintenance`);
-  await page.getByText("Suppress notifications").waitFor(WITHIN);
+  await page.getByText("Suppress notifications").waitFor(WAIT_OPTIONS);
   const silence = page.locator("li", { hasText: "search-silence" });
-  await silence.waitFor(WITHIN);
+  await silence.waitFor(WAIT_OPTIONS);
   assert.equal(await silence.getByRole("button").count(), 0);
 
   await page.goto(`${BASE}/ui/incidents`);
-  await page.locator(".incident-list").getByText("index").first().waitFor(WITHIN);
-  const [incident] = await list("/incidents?team=search");
+  await page.locator(".incident-list").getByText("index").first().waitFor(WAIT_OPTIONS);
+  const [incident] = await listItems("/incidents?team=search");
   await expectNoActions(
     page,
     `/incidents/${incident.id}`,
@@ -95,68 +107,71 @@ async function readOtherTeam(page) {
 
 async function setUpAlerting(page) {
   await page.goto(`${BASE}/ui/notifications`);
-  await press(page, "Add a channel");
-  await press(page, "Webhook");
+  await clickButton(page, "Add a channel");
+  await clickButton(page, "Webhook");
   await page.getByLabel("Name").fill("pay-hook");
   await page.getByLabel("URL").fill(`${webhook}/payments`);
   assert.equal(await page.getByLabel("Default channel").count(), 0);
-  await inspectBothSizes(page, "teams-channel");
-  await press(page, "Add");
-  await page.getByText("Team payments").waitFor(WITHIN);
+  await auditBothViewports(page, "teams-channel");
+  await clickButton(page, "Add");
+  await page.getByText("Team payments").waitFor(WAIT_OPTIONS);
 
-  await press(page, "Add a route");
+  await clickButton(page, "Add a route");
   const form = page.locator("form", { hasText: "Create route" });
   await form.getByLabel("Name").fill("pay-route");
-  await pick(form, "Notify", "pay-hook");
-  await press(form, "Create route");
+  await pickOption(form, "Notify", "pay-hook");
+  await clickButton(form, "Create route");
   await page
     .locator("li", { hasText: "pay-route" })
     .getByRole("button", { name: "Edit" })
-    .waitFor(WITHIN);
+    .waitFor(WAIT_OPTIONS);
 
-  await fillMonitor(page, { Target: target, Name: "checkout" });
+  await fillNewMonitorForm(page, { Target: target, Name: "checkout" });
   await createMonitor(page);
 }
 
 async function filterDashboard(page) {
   await page.goto(`${BASE}/ui/?sort=name`);
-  await page.getByLabel("Select checkout").waitFor(WITHIN);
+  await page.getByLabel("Select checkout").waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByLabel("Select index").count(), 0);
-  await press(page, "My teams");
-  await page.getByRole("row", { name: "index" }).waitFor({ state: "detached", ...WITHIN });
-  await page.getByText("1 monitor is up").waitFor(WITHIN);
-  await inspectBothSizes(page, "teams-dashboard");
+  await clickButton(page, "My teams");
+  await page.getByRole("row", { name: "index" }).waitFor({ state: "detached", ...WAIT_OPTIONS });
+  await page.getByText("1 monitor is up").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "teams-dashboard");
 }
 
 async function acknowledgeAlert(page) {
   isUp = false;
-  await once(alerts, "/payments", { signal: AbortSignal.timeout(3 * WITHIN.timeout) });
-  const [incident] = await list("/incidents?team=payments");
+  await once(alerts, "/payments", { signal: AbortSignal.timeout(3 * WAIT_OPTIONS.timeout) });
+  const [incident] = await listItems("/incidents?team=payments");
   await page.goto(`${BASE}/ui/incidents`);
-  await press(page, "My teams");
-  await inspectBothSizes(page, "teams-incidents");
+  await clickButton(page, "My teams");
+  await auditBothViewports(page, "teams-incidents");
+
   await page
     .locator(
       `.incident-list a[href*="${incident.id}"], .incident-list a[href*="${incident.group?.lead}"]`,
     )
     .first()
     .click();
-  await press(page, "Acknowledge");
-  await page.getByRole("button", { name: "Unacknowledge" }).waitFor(WITHIN);
-  await press(page, "Silence for 1h");
-  await press(page, "End silence");
-  await page.getByText("Not silenced").waitFor(WITHIN);
-  await inspectBothSizes(page, "teams-incident");
-  const states = (await list("/incidents?subject=monitor")).map(
+  await clickButton(page, "Acknowledge");
+  await page.getByRole("button", { name: "Unacknowledge" }).waitFor(WAIT_OPTIONS);
+
+  await clickButton(page, "Silence for 1h");
+  await clickButton(page, "End silence");
+  await page.getByText("Not silenced").waitFor(WAIT_OPTIONS);
+  await auditBothViewports(page, "teams-incident");
+
+  const states = (await listItems("/incidents?subject=monitor")).map(
     ({ team, state }) => `${team} ${state}`,
   );
   assert.deepEqual(states.sort(), ["payments acknowledged", "search open"]);
 }
 
 await createOtherTeam();
-const owner = await open();
-const page = await openAs(owner, "team editor", "payments");
-await inspectBothSizes(owner, "teams-users");
-for (const step of [readOtherTeam, setUpAlerting, filterDashboard, acknowledgeAlert])
+const owner = await signInAsOwner();
+const page = await inviteAndSignIn(owner, "team editor", "payments");
+await auditBothViewports(owner, "teams-users");
+for (const step of [otherTeamIsReadOnly, setUpAlerting, filterDashboard, acknowledgeAlert])
   await step(page);
-await finish();
+await finishTest();

@@ -3,14 +3,14 @@
 //
 // Fails if a page logs an error, scrolls sideways or breaks a rule of accessibility.
 import { writeFileSync } from "node:fs";
-import { BASE, REFUSALS, WITHIN, browser, finish, inspect, open } from "./browser.mjs";
-import { pressAndAgree } from "./steps.mjs";
+import { BASE, expectedErrorStatuses, WAIT_OPTIONS, browser, finishTest, auditPage, signInAsOwner } from "./browser.mjs";
+import { clickAndConfirm } from "./steps.mjs";
 
 const { EMAIL, PASSWORD, TARGET, WEBHOOK, SECRET_FILE } = process.env;
 
 /** From the first sign-in to an incident that is over. Answers the addresses of its pages. */
 async function firstRun(page) {
-  await page.getByRole("heading", { name: "Welcome" }).waitFor(WITHIN);
+  await page.getByRole("heading", { name: "Welcome" }).waitFor(WAIT_OPTIONS);
   await page.getByRole("link", { name: "Notifications" }).click();
   await page.getByText("Add a channel").click();
   await page.getByRole("button", { name: "Webhook", exact: true }).click();
@@ -18,12 +18,12 @@ async function firstRun(page) {
   await page.getByLabel("URL").fill("nowhere");
   await page.getByRole("button", { name: "Add", exact: true }).click();
   // What was refused stays, with the rule beside it.
-  await page.locator(".field.refused").waitFor(WITHIN);
+  await page.locator(".field.refused").waitFor(WAIT_OPTIONS);
   await page.getByLabel("URL").fill(WEBHOOK);
   await page.getByLabel("URL").press("Enter");
   // The receiver wants to know what the webhook signs with.
-  writeFileSync(SECRET_FILE, await page.getByRole("status").locator("code").innerText(WITHIN));
-  await page.getByText("on-call", { exact: true }).waitFor(WITHIN);
+  writeFileSync(SECRET_FILE, await page.getByRole("status").locator("code").innerText(WAIT_OPTIONS));
+  await page.getByText("on-call", { exact: true }).waitFor(WAIT_OPTIONS);
 
   await page.getByRole("link", { name: "Monitors" }).first().click();
   await page.getByRole("link", { name: "New monitor" }).click();
@@ -34,23 +34,23 @@ async function firstRun(page) {
   await page.getByLabel("Header 1: key").fill("X-Asked-By");
   await page.getByLabel("Header 1: value").fill("console");
   await page.getByRole("button", { name: "Check from every region" }).click();
-  await page.getByText("Test passed.").waitFor(WITHIN);
+  await page.getByText("Test passed.").waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Create monitor" }).click();
-  await page.locator(".head .badge.up").waitFor(WITHIN);
+  await page.locator(".head .badge.up").waitFor(WAIT_OPTIONS);
   const monitor = new URL(page.url()).pathname;
   await page.getByRole("button", { name: "Check from every region" }).click();
-  await page.getByText("Check passed.").waitFor(WITHIN);
+  await page.getByText("Check passed.").waitFor(WAIT_OPTIONS);
   await page.locator("td button.link").first().click();
-  await page.locator(".told", { hasText: "Time to first byte" }).waitFor(WITHIN);
+  await page.locator(".told", { hasText: "Time to first byte" }).waitFor(WAIT_OPTIONS);
 
   await fetch(new URL("switch/all", TARGET), { method: "POST" });
   await page.getByRole("link", { name: "Monitors" }).first().click();
-  await page.locator(".open-incidents a", { hasText: "shop is down" }).click(WITHIN);
-  await page.locator("td", { hasText: "delivered" }).first().waitFor(WITHIN);
+  await page.locator(".open-incidents a", { hasText: "shop is down" }).click(WAIT_OPTIONS);
+  await page.locator("td", { hasText: "delivered" }).first().waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Acknowledge" }).click();
-  await page.getByRole("region", { name: "Acknowledgement" }).getByText(`Acknowledged by ${EMAIL}`).waitFor(WITHIN);
+  await page.getByRole("region", { name: "Acknowledgement" }).getByText(`Acknowledged by ${EMAIL}`).waitFor(WAIT_OPTIONS);
   await fetch(new URL("switch/good", TARGET), { method: "POST" });
-  await page.locator(".head .badge", { hasText: "Resolved" }).waitFor(WITHIN);
+  await page.locator(".head .badge", { hasText: "Resolved" }).waitFor(WAIT_OPTIONS);
   return { monitor, incident: new URL(page.url()).pathname };
 }
 
@@ -61,26 +61,26 @@ async function change(page, monitor) {
   await other.goto(`${BASE}${monitor}/edit`);
   await other.getByLabel("Labels").fill("team:payments");
   await other.getByRole("button", { name: "Save" }).click();
-  await other.getByText("team:payments").first().waitFor(WITHIN);
+  await other.getByText("team:payments").first().waitFor(WAIT_OPTIONS);
   await page.getByLabel("Timeout").fill("900ms");
   await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("Someone else changed this monitor").waitFor(WITHIN);
+  await page.getByText("Someone else changed this monitor").waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Keep my changes" }).click();
   await page.getByRole("button", { name: "Save" }).click();
   // Both changes are there.
-  await page.getByText("team:payments").first().waitFor(WITHIN);
+  await page.getByText("team:payments").first().waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Silence for 1h" }).click();
-  await page.getByText("shop silenced for 1h.").first().waitFor(WITHIN);
+  await page.getByText("shop silenced for 1h.").first().waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Undo" }).click();
-  await page.getByRole("button", { name: "Undo" }).waitFor({ state: "detached", ...WITHIN });
+  await page.getByRole("button", { name: "Undo" }).waitFor({ state: "detached", ...WAIT_OPTIONS });
   await page.getByRole("link", { name: "Backtest" }).click();
   await page.getByLabel("Consecutive failures").fill("1");
   await page.getByRole("button", { name: "Compare" }).click();
-  await page.getByText("Compared with the current policy").waitFor(WITHIN);
+  await page.getByText("Compared with the current policy").waitFor(WAIT_OPTIONS);
   await page.getByRole("link", { name: "Monitors" }).first().click();
   await page.getByLabel("Group by").selectOption("team");
   await page.getByRole("button", { name: "payments" }).click();
-  await page.locator(".matrix .row .name a").waitFor({ state: "detached", ...WITHIN });
+  await page.locator(".matrix .row .name a").waitFor({ state: "detached", ...WAIT_OPTIONS });
 }
 
 /** Somebody is invited, joins, and is removed while they look. */
@@ -88,17 +88,17 @@ async function invite(page) {
   await page.goto(`${BASE}/ui/settings?part=people`);
   await page.getByLabel("Email").fill("ann@example.com");
   await page.getByRole("button", { name: "Invite" }).click();
-  const link = await page.locator(".commands").innerText(WITHIN);
+  const link = await page.locator(".commands").innerText(WAIT_OPTIONS);
   const theirs = await (await browser.newContext()).newPage();
   await theirs.goto(link);
   await theirs.getByLabel("Choose a password").fill(PASSWORD);
   await theirs.getByRole("button", { name: "Create my account" }).click();
-  await theirs.getByRole("link", { name: "shop" }).waitFor(WITHIN);
+  await theirs.getByRole("link", { name: "shop" }).waitFor(WAIT_OPTIONS);
   await page.reload();
   await page.locator("li", { hasText: "ann@example.com" }).getByRole("button", { name: "Manage access" }).click();
-  await page.getByText("1 session").waitFor(WITHIN);
-  await pressAndAgree(page, "Remove ann@example.com");
-  await theirs.getByRole("dialog").getByText("Your session has expired").waitFor(WITHIN);
+  await page.getByText("1 session").waitFor(WAIT_OPTIONS);
+  await clickAndConfirm(page, "Remove ann@example.com");
+  await theirs.getByRole("dialog").getByText("Your session has expired").waitFor(WAIT_OPTIONS);
   await theirs.context().close();
 }
 
@@ -110,40 +110,40 @@ async function publish(page) {
   await page.getByLabel("URL slug").fill("acme");
   await page.getByRole("textbox", { name: /^Component/ }).fill("Checkout");
   await page.getByRole("combobox", { name: "Monitors", exact: true }).fill("shop,");
-  await page.frameLocator("iframe").getByText("Checkout").first().waitFor(WITHIN);
+  await page.frameLocator("iframe").getByText("Checkout").first().waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("New post").click();
   await page.getByRole("textbox", { name: /^Title/ }).fill("Payments are slow");
   await page.getByLabel("Message").fill("We are looking into it.");
   await page.getByLabel("Checkout").check();
   await page.getByRole("button", { name: "Post", exact: true }).first().click();
-  await page.locator("li", { hasText: "Payments are slow" }).waitFor(WITHIN);
+  await page.locator("li", { hasText: "Payments are slow" }).waitFor(WAIT_OPTIONS);
   const plain = await (await browser.newContext({ javaScriptEnabled: false })).newPage();
   await plain.goto(`${BASE}/status/acme`);
-  await plain.getByText("We are looking into it.").waitFor(WITHIN);
+  await plain.getByText("We are looking into it.").waitFor(WAIT_OPTIONS);
   await plain.context().close();
 }
 
 async function look(page, path, name) {
   await page.goto(BASE + path);
-  await page.getByRole("heading", { level: 1 }).waitFor(WITHIN);
+  await page.getByRole("heading", { level: 1 }).waitFor(WAIT_OPTIONS);
   await page.waitForLoadState("networkidle").catch(() => undefined);
-  await inspect(page, name);
+  await auditPage(page, name);
 }
 
 async function changeFleet(page) {
   await page.goto(`${BASE}/ui/regions?view=agents`);
   await page.getByRole("button", { name: "Drain" }).first().click();
-  await page.getByText("draining, last seen").waitFor(WITHIN);
+  await page.getByText("draining, last seen").waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Resume" }).click();
   const form = page.locator("details", { hasText: "Edit us-east" });
   await form.locator("summary").click();
   await form.getByRole("textbox").fill("us-east-1");
   await form.getByRole("button", { name: "Save" }).click();
-  await page.getByRole("heading", { name: "us-east-1" }).waitFor(WITHIN);
+  await page.getByRole("heading", { name: "us-east-1" }).waitFor(WAIT_OPTIONS);
 }
 
-const first = await open({ viewport: { width: 1440, height: 900 } });
+const first = await signInAsOwner({ viewport: { width: 1440, height: 900 } });
 const { monitor, incident } = await firstRun(first);
 await change(first, monitor);
 await invite(first);
@@ -157,12 +157,12 @@ const pages = {
   start: "/ui/start", import: "/ui/import", organisation: "/ui/settings?part=organisation",
 };
 // The invitation above does not exist.
-REFUSALS.push("410");
+expectedErrorStatuses.push("410");
 for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]]) {
   for (const colorScheme of ["light", "dark"]) {
-    const page = await open({ viewport: { width, height }, colorScheme });
+    const page = await signInAsOwner({ viewport: { width, height }, colorScheme });
     for (const [name, path] of Object.entries(pages)) await look(page, path, `${name}-${size}-${colorScheme}`);
     await page.context().close();
   }
 }
-await finish();
+await finishTest();

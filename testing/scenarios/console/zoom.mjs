@@ -1,9 +1,9 @@
-// Zooms a monitor's chart by mouse, touch and keyboard. The list of checks must follow.
+// Zooms a monitor's chart by mouse, touch and keyboard, and checks that the check list follows.
 import assert from "node:assert/strict";
-import { WITHIN } from "./browser.mjs";
+import { WAIT_OPTIONS } from "./browser.mjs";
 
-/** The list shows when a check started, and a range holds the checks that were due in it. */
-const LATE_MS = 1000;
+/** The list shows when each check started, but is filtered by when it was due. */
+const START_TOLERANCE_MS = 1000;
 
 async function dragMouse(page, from, to, y) {
   await page.mouse.move(from, y);
@@ -30,22 +30,22 @@ async function pressKeys(page) {
     await page.keyboard.press(key);
 }
 
-const periodOf = (address) =>
-  ["from", "to"].map((end) => Number(new URL(address).searchParams.get(end)));
+const timeRangeFromUrl = (url) =>
+  ["from", "to"].map((parameter) => Number(new URL(url).searchParams.get(parameter)));
 
-/** `address` has a `from` and a `to`, with checks between them. `page` has a touch screen. */
-export async function zoom(page, address) {
-  const [first, last] = periodOf(address);
+/** `monitorUrl` must select a time range that contains checks, and `page` must support touch. */
+export async function checkChartZoom(page, monitorUrl) {
+  const [initialFrom, initialTo] = timeRangeFromUrl(monitorUrl);
   for (const gesture of [dragMouse, dragFinger, pressKeys]) {
-    await page.goto(address);
+    await page.goto(monitorUrl);
     const chart = page.getByRole("slider").first();
-    await chart.scrollIntoViewIfNeeded(WITHIN);
+    await chart.scrollIntoViewIfNeeded(WAIT_OPTIONS);
     await chart.click({ trial: true });
     const { x, y, width } = await chart.boundingBox();
     await gesture(page, x + width * 0.4, x + width * 0.6, y + 20);
-    await page.waitForURL((url) => periodOf(url)[1] < last, WITHIN);
-    const [from, to] = periodOf(page.url());
-    assert.ok(from > first, `${gesture.name} shows ${from} to ${to}`);
+    await page.waitForURL((url) => timeRangeFromUrl(url)[1] < initialTo, WAIT_OPTIONS);
+    const [from, to] = timeRangeFromUrl(page.url());
+    assert.ok(from > initialFrom, `${gesture.name} shows ${from} to ${to}`);
     await page.waitForFunction(
       ([earliest, latest]) => {
         const times = [...document.querySelectorAll("[aria-label=Checks] time")].map((time) =>
@@ -53,8 +53,8 @@ export async function zoom(page, address) {
         );
         return times.length > 0 && times.every((at) => at >= earliest && at <= latest);
       },
-      [from - LATE_MS, to + LATE_MS],
-      WITHIN,
+      [from - START_TOLERANCE_MS, to + START_TOLERANCE_MS],
+      WAIT_OPTIONS,
     );
   }
 }

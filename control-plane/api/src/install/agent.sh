@@ -4,10 +4,10 @@
 #   echo TOKEN | sh agent.sh [--allow NETWORK...]
 #
 # --allow lets checks reach a private address or network, such as 10.0.0.0/8.
-# On a host that is enrolled, it changes nothing. If the enrolment fails, it removes what it has installed.
+# An enrolled host is left unchanged. If enrolment fails, the installation is rolled back.
 set -euf
 
-# The control plane fills these in: its address, and the checksum and name of each package.
+# When it serves this script, the control plane fills in its URL, and each package's checksum and name.
 url=''
 packages=''
 
@@ -16,11 +16,11 @@ PROXY_FILE=/etc/hyperverge/agent.env
 ONLINE_SECONDS=30
 PATH=$PATH:/usr/sbin:/sbin
 
-have() { command -v "$1" >/dev/null 2>&1; }
+has_command() { command -v "$1" >/dev/null 2>&1; }
 fail() { printf '%s\n' "$*" >&2; exit 1; }
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
 
-# Runs the agent as its service does.
+# Runs an agent command with the same user and proxy settings as the service.
 agent() {
     # shellcheck disable=SC2016
     as_root runuser -u hyperverge-agent -- \
@@ -32,9 +32,16 @@ read_arguments() {
     while [ $# -gt 0 ]; do
         case $1 in
             --allow=?*) networks="$networks ${1#*=}" ;;
-            --allow) [ -n "${2:-}" ] || fail "--allow requires an IP address or network, such as 10.0.0.0/8."; networks="$networks $2"; shift ;;
+            --allow)
+                [ -n "${2:-}" ] || fail "--allow requires an IP address or network, such as 10.0.0.0/8."
+                networks="$networks $2"
+                shift
+                ;;
             -*) fail "Unknown argument: $1. The only option is --allow NETWORK." ;;
-            *) [ -n "$networks" ] || fail "Unknown argument: $1. To allow a network, put --allow before it."; networks="$networks $1" ;;
+            *)
+                [ -n "$networks" ] || fail "Unknown argument: $1. To allow a network, put --allow before it."
+                networks="$networks $1"
+                ;;
         esac
         shift
     done
@@ -43,44 +50,44 @@ read_arguments() {
 
 is_enrolled() {
     as_root test -e /var/lib/hyperverge-agent/enrollment.json && return
-    # The configuration may name another folder.
+    # The configuration may specify a different state directory, so ask the agent too.
     [ -x /usr/bin/hyperverge-agent ] && agent enroll --once - </dev/null >/dev/null 2>&1
 }
 
 choose_package() {
-    if [ -e /etc/debian_version ] && have apt-get; then
-        kind=deb architecture=$(dpkg --print-architecture) ending=_$architecture.deb
-    elif have rpm; then
-        kind=rpm architecture=$(uname -m) ending=.$architecture.rpm
+    if [ -e /etc/debian_version ] && has_command apt-get; then
+        kind=deb architecture=$(dpkg --print-architecture) suffix=_$architecture.deb
+    elif has_command rpm; then
+        kind=rpm architecture=$(uname -m) suffix=.$architecture.rpm
     else
         fail "The installer requires apt or rpm, but found neither. Run the agent in a container instead."
     fi
-    entry=$(printf '%s\n' "$packages" | grep "$ending\$" | head -n 1)
+    entry=$(printf '%s\n' "$packages" | grep "$suffix\$" | head -n 1)
     [ -n "$entry" ] ||
         fail "The control plane has no $kind agent package for $architecture, so nothing was installed. Build one with \`make $kind\` for that architecture, copy it from target/packages to the control plane's server.agent_packages directory, then generate a new install command."
     name=${entry##* }
 }
 
 download() {
-    curl --fail --silent --show-error --globoff --retry 3 --output "$work/$name" "$url/install/$name" ||
+    curl --fail --silent --show-error --globoff --retry 3 --output "$temp_dir/$name" "$url/install/$name" ||
         fail "Could not download $url/install/$name. Nothing was installed."
-    (cd "$work" && printf '%s\n' "$entry" | sha256sum -c >/dev/null 2>&1) ||
+    (cd "$temp_dir" && printf '%s\n' "$entry" | sha256sum -c >/dev/null 2>&1) ||
         fail "Checksum mismatch for $name: the download is corrupt or has been modified. Nothing was installed."
 }
 
-# In a host's first minutes, other programs often hold the lock of apt.
+# Waits for the dpkg lock, which other processes often hold just after the first boot.
 apt() {
     as_root env DEBIAN_FRONTEND=noninteractive apt-get --yes -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@"
 }
 
 install_package() {
     case $kind in
-        deb) apt install "$work/$name" ;;
-        rpm) as_root rpm --upgrade --replacepkgs --nosignature "$work/$name" ;;
+        deb) apt install "$temp_dir/$name" ;;
+        rpm) as_root rpm --upgrade --replacepkgs --nosignature "$temp_dir/$name" ;;
     esac
 }
 
-undo() {
+roll_back() {
     if [ -z "$was_installed" ]; then
         case $kind in
             deb) apt purge hyperverge-agent ;;
@@ -91,13 +98,13 @@ undo() {
     as_root rm -f "$PROXY_FILE"
     as_root mkdir -p /etc/hyperverge
     for file in "$CONFIG" "$PROXY_FILE"; do
-        [ ! -e "$work/${file##*/}" ] || as_root cp -p "$work/${file##*/}" "$file"
+        [ ! -e "$temp_dir/${file##*/}" ] || as_root cp -p "$temp_dir/${file##*/}" "$file"
     done
     as_root rmdir --ignore-fail-on-non-empty /etc/hyperverge
 }
 
-# The service gets the proxy of this shell. The agent reads https_proxy for both schemes.
-keep_proxy() {
+# Passes this shell's proxy settings to the service. The agent uses https_proxy for both HTTP and HTTPS.
+save_proxy_settings() {
     proxy=${https_proxy:-${HTTPS_PROXY:-}}
     case $url in http:*) proxy=${http_proxy:-$proxy} ;; esac
     [ -n "$proxy" ] || return 0
@@ -107,12 +114,12 @@ keep_proxy() {
 }
 
 enrol() {
-    answer=$(printf '%s\n' "$token" | agent enroll - 2>&1) && return
-    case $answer in
+    output=$(printf '%s\n' "$token" | agent enroll - 2>&1) && return
+    case $output in
         *TOKEN_EXPIRED*) fail "The enrolment token has expired, so nothing was installed. Generate a new install command." ;;
         *TOKEN_USED*) fail "The enrolment token has already been used, so nothing was installed. Generate a new install command." ;;
         *TOKEN_UNKNOWN*) fail "The enrolment token was deleted, so nothing was installed. Generate a new install command." ;;
-        *) fail "Nothing was installed, because enrolment failed: ${answer##*error: }" ;;
+        *) fail "Nothing was installed, because enrolment failed: ${output##*error: }" ;;
     esac
 }
 
@@ -128,22 +135,22 @@ wait_until_online() {
     done
 }
 
-# Succeeds only if the agent works.
+# Prints the status of an existing agent, and fails unless it is online.
 report_enrolled() {
     echo "This host is already enrolled, so nothing was changed."
-    anew="To re-enrol this host, stop hyperverge-agent, empty /var/lib/hyperverge-agent, and run a new install command."
-    [ -x /usr/bin/hyperverge-agent ] || fail "The agent package has been removed. Reinstall it to keep this agent. $anew"
+    reenrol_hint="To re-enrol this host, stop hyperverge-agent, empty /var/lib/hyperverge-agent, and run a new install command."
+    [ -x /usr/bin/hyperverge-agent ] || fail "The agent package has been removed. Reinstall it to keep this agent. $reenrol_hint"
     systemctl --quiet is-active hyperverge-agent ||
         fail "The agent is not running. Start it with \`sudo systemctl enable --now hyperverge-agent\`."
     (wait_until_online) ||
         fail "If the control plane has moved to a new address, pass a new enrolment token to \`runuser -u hyperverge-agent -- hyperverge-agent enroll\`, and restart the agent."
     agent status
-    echo "$anew"
+    echo "$reenrol_hint"
     [ -z "$networks" ] || echo "To allow the networks, run: sudo hyperverge-agent allow$networks && sudo systemctl restart hyperverge-agent"
 }
 
 main() {
-    # The pasted line has put this script into a file of mktemp.
+    # The install command downloads this script to a temporary file, so delete that file.
     case $0 in */tmp.??????????) rm -f "$0" ;; esac
     read_arguments "$@"
     cd /
@@ -154,29 +161,29 @@ main() {
     fi
     [ -d /run/systemd/system ] || fail "The installer requires systemd, which is not running. Run the agent in a container instead."
     choose_package
-    work=$(mktemp -d)
-    trap 'as_root rm -rf "$work"' EXIT
+    temp_dir=$(mktemp -d)
+    trap 'as_root rm -rf "$temp_dir"' EXIT
     trap 'exit 1' HUP INT TERM
     download
     was_installed=
     [ ! -x /usr/bin/hyperverge-agent ] || was_installed=yes
     for file in "$CONFIG" "$PROXY_FILE"; do
-        [ ! -e "$file" ] || as_root cp -p "$file" "$work/"
+        [ ! -e "$file" ] || as_root cp -p "$file" "$temp_dir/"
     done
-    trap 'undo >/dev/null 2>&1 </dev/null; as_root rm -rf "$work"' EXIT
-    # A newer agent that is installed stays.
-    answer=$(install_package 2>&1 </dev/null) || [ -n "$was_installed" ] || fail "Could not install $name: $answer"
+    trap 'roll_back >/dev/null 2>&1 </dev/null; as_root rm -rf "$temp_dir"' EXIT
+    # Installation fails if a newer agent is already installed. In that case, use the installed agent.
+    output=$(install_package 2>&1 </dev/null) || [ -n "$was_installed" ] || fail "Could not install $name: $output"
     if [ -n "$networks" ]; then
         # shellcheck disable=SC2086
-        answer=$(as_root /usr/bin/hyperverge-agent allow $networks 2>&1) || fail "Nothing was installed: ${answer##*error: }"
+        output=$(as_root /usr/bin/hyperverge-agent allow $networks 2>&1) || fail "Nothing was installed: ${output##*error: }"
     fi
-    keep_proxy
+    save_proxy_settings
     enrol
-    trap 'as_root rm -rf "$work"' EXIT
+    trap 'as_root rm -rf "$temp_dir"' EXIT
     as_root systemctl --quiet enable hyperverge-agent
     as_root systemctl restart hyperverge-agent || true
     wait_until_online
-    echo "The agent is online in region ${answer##* in region }."
+    echo "The agent is online in region ${output##* in region }."
 }
 
 main "$@"

@@ -1,1 +1,1 @@
-"""The campaign `latency`: does the detector find the labelled events of real series?"""
+"""The `latency` campaign, which scores slowdown detection on labelled real-world time series."""

@@ -1,4 +1,4 @@
-"""Scores the detector beside a fixed multiple. The exit code is 1 unless it has better precision and recall."""
+"""Fails unless the slowdown detector has better precision and recall than a fixed threshold."""
 
 import argparse
 import subprocess
@@ -13,95 +13,116 @@ from .series import DATA_SETS, DAY, DataSet, Series
 
 
 class Score(NamedTuple):
-    right: float
-    reports: float
-    found: float
+    correct_detections: float
+    detections: float
+    detected_events: float
     events: float
     months: float
 
     @property
     def precision(self) -> float:
-        return self.right / max(self.reports, 1)
+        return self.correct_detections / max(self.detections, 1)
 
     @property
     def recall(self) -> float:
-        return self.found / max(self.events, 1)
+        return self.detected_events / max(self.events, 1)
 
 
-def score(series: Series, rows: Iterable[int]) -> Score:
-    reports = [row for row in rows if row >= series.first_judged]
-    right = sum(any(row in event.rows for event in series.events) for row in reports)
-    counted = [event for event in series.events if event.counts_for_recall]
-    found = sum(any(row in event.rows for row in reports) for event in counted)
-    months = (series.times[-1] - series.times[series.first_judged]) / (30 * DAY)
-    return Score(right, len(reports), found, len(counted), months)
+def score_detections(series: Series, rows: Iterable[int]) -> Score:
+    detections = [row for row in rows if row >= series.first_scored_row]
+    correct = sum(any(row in event.rows for event in series.events) for row in detections)
+    recall_events = [event for event in series.events if event.counts_for_recall]
+    detected = sum(any(row in event.rows for row in detections) for event in recall_events)
+    months = (series.times[-1] - series.times[series.first_scored_row]) / (30 * DAY)
+    return Score(correct, len(detections), detected, len(recall_events), months)
 
 
-def total(scores: Iterable[Score]) -> Score:
+def sum_scores(scores: Iterable[Score]) -> Score:
     return Score(*(sum(column) for column in zip(*scores, strict=True)))
 
 
-def tuned(teachers: list[list[Score]], judged: list[list[Score]]) -> Score:
-    """Each file has a score for each setting. The best F1 of the teachers chooses the setting."""
-    totals = [total(scores) for scores in zip(*teachers, strict=True)]
-    best = totals.index(max(totals, key=lambda one: harmonic_mean([one.precision, one.recall])))
-    return total(scores[best] for scores in judged)
+def score_best_setting(training_scores: list[list[Score]], test_scores: list[list[Score]]) -> Score:
+    """Scores the test set with the setting that has the best F1 score on the training set.
+
+    Both arguments are indexed by series, and then by setting.
+    """
+    totals = [sum_scores(scores) for scores in zip(*training_scores, strict=True)]
+    best = totals.index(
+        max(totals, key=lambda score: harmonic_mean([score.precision, score.recall]))
+    )
+    return sum_scores(scores[best] for scores in test_scores)
 
 
-def cross_validated(files: list[list[Score]]) -> Score:
-    return total([tuned(files[::2], files[1::2]), tuned(files[1::2], files[::2])])
+def cross_validate(scores_by_series: list[list[Score]]) -> Score:
+    return sum_scores(
+        [
+            score_best_setting(scores_by_series[::2], scores_by_series[1::2]),
+            score_best_setting(scores_by_series[1::2], scores_by_series[::2]),
+        ]
+    )
 
 
-def fixed_reports(
-    series: Series, ratio: float, slow_values: int, good_values: int
+def fixed_threshold_detections(
+    series: Series, ratio: float, slow_streak: int, recovery_streak: int
 ) -> Iterator[int]:
-    limit, is_slow, run = ratio * median(series.values[: series.first_judged]), False, 0
+    """Yields each row at which a fixed multiple of the initial median detects a slowdown."""
+    limit = ratio * median(series.values[: series.first_scored_row])
+    is_slow = False
+    streak = 0
     for row, value in enumerate(series.values):
-        run = run + 1 if (value > limit) != is_slow else 0
-        if run == (good_values if is_slow else slow_values):
-            is_slow, run = not is_slow, 0
+        streak = streak + 1 if (value > limit) != is_slow else 0
+        if streak == (recovery_streak if is_slow else slow_streak):
+            is_slow = not is_slow
+            streak = 0
             if is_slow:
                 yield row
 
 
-def measure(program: Path, data: DataSet, files: list[Series]) -> bool:
-    settings = list(product(data.ratios, data.slow_values))
+def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool:
+    settings = list(product(data_set.ratios, data_set.slow_streaks))
     command = [
-        str(program),
-        data.kind,
-        str(data.interval),
+        str(detector),
+        data_set.kind,
+        str(data_set.interval),
         "shipped",
-        *(f"{r},{k}" for r, k in settings),
+        *(f"{ratio},{streak}" for ratio, streak in settings),
     ]
-    bands, fixed = [], []
-    for series in files:
+    detector_scores = []
+    threshold_scores = []
+
+    for series in all_series:
         checks = "".join(
             f"{time} {value}\n" for time, value in zip(series.times, series.values, strict=True)
         )
         lines = subprocess.check_output(command, input=checks, text=True).splitlines()
-        bands.append([score(series, map(int, line.split())) for line in lines])
-        fixed.append(
+        detector_scores.append([score_detections(series, map(int, line.split())) for line in lines])
+        threshold_scores.append(
             [
-                score(series, fixed_reports(series, *setting, data.good_values))
+                score_detections(
+                    series, fixed_threshold_detections(series, *setting, data_set.recovery_streak)
+                )
                 for setting in settings
             ]
         )
-    shipped, peer = total(scores[0] for scores in bands), cross_validated(fixed)
+
+    shipped = sum_scores(scores[0] for scores in detector_scores)
+    baseline = cross_validate(threshold_scores)
     rows = {
         "the detector, as shipped": shipped,
-        "the detector, cross-validated": cross_validated([scores[1:] for scores in bands]),
-        "fixed multiple, cross-validated": peer,
-        "fixed multiple, tuned on all files": tuned(fixed, fixed),
+        "the detector, cross-validated": cross_validate([scores[1:] for scores in detector_scores]),
+        "fixed multiple, cross-validated": baseline,
+        "fixed multiple, tuned on all files": score_best_setting(
+            threshold_scores, threshold_scores
+        ),
     }
-    for name, one in rows.items():
-        figures = (
-            f"{one.precision:.2f} | {one.recall:.2f} | {(one.reports - one.right) / one.months:.1f}"
-        )
+
+    for name, score in rows.items():
+        columns = f"{score.precision:.2f} | {score.recall:.2f} | {(score.detections - score.correct_detections) / score.months:.1f}"
         print(
-            f"| `{data.folder}`, {len(files)} series, {one.events} events | {name} | {figures} |",
+            f"| `{data_set.directory}`, {len(all_series)} series, {score.events} events | {name} | {columns} |",
             flush=True,
         )
-    return shipped.precision > peer.precision and shipped.recall > peer.recall
+    return shipped.precision > baseline.precision and shipped.recall > baseline.recall
 
 
 def main() -> int:
@@ -111,17 +132,21 @@ def main() -> int:
     parser.add_argument(
         "program", type=Path, help="the example `slowdowns` of the control plane's core"
     )
-    parser.add_argument("series", type=Path, help="the folder with `round-trips` and `api-latency`")
+    parser.add_argument(
+        "series", type=Path, help="the directory that contains `round-trips` and `api-latency`"
+    )
+
     options = parser.parse_args()
     print(
         "| set | limit | precision | recall | false reports for a series in a month |\n|---|---|---|---|---|"
     )
+
     is_better = True
-    for data in DATA_SETS:
-        files = list(data.read(options.series))
-        if len(files) < 2:
-            parser.error(f"{options.series / data.folder} needs at least two series")
-        is_better &= measure(options.program, data, files)
+    for data_set in DATA_SETS:
+        all_series = list(data_set.read(options.series))
+        if len(all_series) < 2:
+            parser.error(f"{options.series / data_set.directory} needs at least two series")
+        is_better &= measure(options.program, data_set, all_series)
     return 0 if is_better else 1
 
 

@@ -1,1 +1,1 @@
-"""The campaign `regions`: are the figures that compare regions exact, quick to read and cheap to learn?"""
+"""The `regions` campaign, which measures the accuracy, speed and cost of region comparisons."""

@@ -1,55 +1,55 @@
-"""Measures the comparison of regions on generated pasts. The exit code is 1 if a figure misses its goal."""
+"""Benchmarks the region comparison on generated history. Exits with 1 if a goal is missed."""
 
 import argparse
 import sys
 from pathlib import Path
 
-from harness.benchmarks.past import (
+from harness.benchmarks.generated_history import (
     REGIONS,
     create_monitors,
-    draw_plan,
-    generate_logged,
+    generate_history_with_checks,
     idle_installation,
+    random_history_plan,
 )
 from harness.clock import sleep
 
 from . import consistency, quantiles, speed
 
-# A few seconds in a development build.
-SMALL = {"compared": 2, "regions": 3, "days": 2, "interval": 120, "monitors": 0}
+# The options for `--small`, which takes a few seconds with a debug build.
+SMALL_RUN_OPTIONS = {"compared": 2, "regions": 3, "days": 2, "interval": 120, "monitors": 0}
 
 
 def measure_quantiles(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
-    plan = draw_plan(options.compared, regions, options.days)
+    plan = random_history_plan(options.compared, regions, options.days)
     with idle_installation(options.programs, options.postgres, regions) as installation:
         create_monitors(installation, plan, options.interval)
-        consistency.refuse_unlabelled_monitor(installation, plan)
-        checks = generate_logged(installation, plan)
-        consistency.require_refusal(installation, plan, "this installation has results")
+        consistency.check_unlabelled_monitor_rejected(installation, plan)
+        checks = generate_history_with_checks(installation, plan)
+        consistency.assert_generation_rejected(installation, plan, "this installation has results")
         consistency.check_events(installation.api, plan, checks)
         return quantiles.measure(installation.api, checks)
 
 
 def measure_speed(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
-    plan = draw_plan(options.monitors, regions, options.days)
+    plan = random_history_plan(options.monitors, regions, options.days)
     with idle_installation(options.programs, options.postgres, regions) as installation:
-        speed.prepare(installation, plan, options.interval)
-        return speed.measure_opening(installation.api, plan, options.days)
+        speed.start_with_history(installation, plan, options.interval)
+        return speed.measure_page_load(installation.api, plan, options.days)
 
 
-def measure_learning(options: argparse.Namespace) -> bool:
+def measure_learning_overhead(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
-    plan = draw_plan(options.monitors, regions, days=1)
+    plan = random_history_plan(options.monitors, regions, days=1)
     with (
-        idle_installation(options.programs, options.postgres, regions) as learning,
-        idle_installation(options.programs, options.postgres, regions) as other,
+        idle_installation(options.programs, options.postgres, regions) as with_learning,
+        idle_installation(options.programs, options.postgres, regions) as without_learning,
     ):
-        speed.prepare(learning, plan, options.interval)
-        speed.prepare(other, plan, options.interval, learns=False)
+        speed.start_with_history(with_learning, plan, options.interval)
+        speed.start_with_history(without_learning, plan, options.interval, learn_baselines=False)
         sleep(options.warm_up)
-        return speed.measure_learning(learning, other, options.seconds)
+        return speed.measure_learning_overhead(with_learning, without_learning, options.seconds)
 
 
 def main() -> int:
@@ -57,34 +57,41 @@ def main() -> int:
         prog="python3 -m harness.benchmarks.regions", description=__doc__
     )
     parser.add_argument(
-        "programs", type=lambda path: Path(path).resolve(), help="the folder with the programs"
+        "programs",
+        type=lambda path: Path(path).resolve(),
+        help="the directory that contains the binaries",
     )
-    parser.add_argument("--postgres", metavar="URL", help="of a superuser; the default is SQLite")
+    parser.add_argument("--postgres", metavar="URL", help="a superuser's URL (default: SQLite)")
     parser.add_argument(
         "--compared", type=int, default=10, help="monitors whose quantiles are compared"
     )
     parser.add_argument(
-        "--monitors", type=int, default=1_000, help="monitors for the times; 0 leaves them out"
+        "--monitors", type=int, default=1_000, help="monitors for the timing runs; 0 skips them"
     )
     parser.add_argument(
         "--regions", type=int, default=len(REGIONS), choices=range(1, len(REGIONS) + 1)
     )
     parser.add_argument("--days", type=int, default=7, choices=range(2, 91), metavar="2..90")
     parser.add_argument("--interval", type=int, default=60, help="seconds")
+    parser.add_argument("--seconds", type=int, default=120, help="duration of each CPU measurement")
     parser.add_argument(
-        "--seconds", type=int, default=120, help="for each measurement of the CPU time"
+        "--warm-up",
+        type=int,
+        default=1_800,
+        help="seconds to wait until every baseline has been updated",
     )
     parser.add_argument(
-        "--warm-up", type=int, default=1_800, help="seconds; until each series had a regular visit"
+        "--small", action="store_true", help="only check the quantiles, on a short history"
     )
-    parser.add_argument("--small", action="store_true", help="only the quantiles, of a small past")
+
     if parser.parse_args().small:
-        parser.set_defaults(**SMALL)
+        parser.set_defaults(**SMALL_RUN_OPTIONS)
     options = parser.parse_args()
     print("| what | result | goal |\n|---|---|---|", flush=True)
+
     is_exact = not options.compared or measure_quantiles(options)
     is_quick = not options.monitors or measure_speed(options)
-    is_cheap = not options.monitors or measure_learning(options)
+    is_cheap = not options.monitors or measure_learning_overhead(options)
     return 0 if is_exact and is_quick and is_cheap else 1
 
 

@@ -1,74 +1,100 @@
-"""Checks the generator itself: what it refuses, and that all places report the events of its checks."""
+"""Checks that the history generator rejects unsafe input, and that the API reports its events."""
 
 from dataclasses import replace
 
 from harness.api import Api
-from harness.benchmarks.past import DAY, Checks, MonitorPlan, Plan, generate
+from harness.benchmarks.generated_history import (
+    DAY,
+    ChecksBySeries,
+    HistoryPlan,
+    MonitorPlan,
+    generate_history,
+)
 from harness.clock import Broken, from_text
 from harness.installation import Installation
 from harness.spans import Span
 
-# Times in the API have milliseconds.
-SAME_TIME = 0.01
+# The API rounds timestamps to milliseconds.
+TIME_TOLERANCE_SECONDS = 0.01
 
 
-def require_refusal(installation: Installation, plan: Plan, words: str) -> None:
+def assert_generation_rejected(
+    installation: Installation, plan: HistoryPlan, expected_error: str
+) -> None:
     try:
-        generate(installation, plan)
-    except Broken as refusal:
-        assert words in str(refusal), f"the refusal lacks `{words}`: {refusal}"
+        generate_history(installation, plan)
+    except Broken as error:
+        assert expected_error in str(error), f"the refusal lacks `{expected_error}`: {error}"
     else:
-        raise AssertionError(f"generate-past did not refuse with `{words}`")
+        raise AssertionError(f"generate-past did not refuse with `{expected_error}`")
 
 
-def refuse_unlabelled_monitor(installation: Installation, plan: Plan) -> None:
-    """The refusal must also leave the monitors before it without results."""
+def check_unlabelled_monitor_rejected(installation: Installation, plan: HistoryPlan) -> None:
+    """Lists the unlabelled monitor last, to check that no results are written for the others."""
     target = f"http://{installation.webhook}/"
     monitor = installation.api.create("monitors", {"name": "real", "target": target})
     monitors = [*plan.monitors, replace(plan.monitors[0], name="real")]
-    require_refusal(
+    assert_generation_rejected(
         installation, replace(plan, monitors=monitors), "monitor real: it must have the label"
     )
     installation.api.call("DELETE", f"monitors/{monitor}")
 
 
-def check_outage(api: Api, monitor: MonitorPlan, checks: Checks) -> None:
-    """An outage lasts while most regions fail. Each fails from its first failed check until its next good one."""
-    starts, ends = [], []
+def check_outage(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> None:
+    """Checks that the incident and history cover the period in which most regions were failing."""
+    starts = []
+    ends = []
     for region in monitor.regions:
         series = checks[monitor.name, region]
-        failed = [place for place, check in enumerate(series) if not check.is_good]
-        starts.append(series[failed[0]].at)
-        ends.append(series[failed[-1] + 1].at)
+        failed_indexes = [index for index, check in enumerate(series) if not check.succeeded]
+        starts.append(series[failed_indexes[0]].at)
+        ends.append(series[failed_indexes[-1] + 1].at)
+
     quorum = len(starts) // 2 + 1
     outage = Span(sorted(starts)[quorum - 1], sorted(ends)[-quorum])
-    monitor_id, around = api.call("GET", f"monitors/{monitor.name}")["id"], outage.widened(DAY / 4)
-    [incident] = [one for one in api.incidents(around) if one.monitor == monitor_id]
+    monitor_id = api.call("GET", f"monitors/{monitor.name}")["id"]
+    query_span = outage.widened(DAY / 4)
+    [incident] = [
+        incident for incident in api.incidents(query_span) if incident.monitor == monitor_id
+    ]
     assert (
         incident.is_resolved and incident.verdict == "down" and "generated" in incident.summary
     ), incident
-    assert outage.widened(SAME_TIME).covers(incident.span), f"{incident} is not {outage}"
-    assert incident.span.widened(SAME_TIME).covers(outage), f"{incident} is not {outage}"
-    seconds = api.history(monitor_id, around).seconds
+    assert outage.widened(TIME_TOLERANCE_SECONDS).covers(incident.span), (
+        f"{incident} is not {outage}"
+    )
+    assert incident.span.widened(TIME_TOLERANCE_SECONDS).covers(outage), (
+        f"{incident} is not {outage}"
+    )
+
+    seconds = api.history(monitor_id, query_span).seconds
     assert abs(seconds["down"] - outage.length) < 1, f"{seconds} for {outage}"
-    assert abs(seconds["up"] + seconds["down"] - around.length) < 1, f"{seconds} for {around}"
+    assert abs(seconds["up"] + seconds["down"] - query_span.length) < 1, (
+        f"{seconds} for {query_span}"
+    )
 
 
-def check_slowdown(api: Api, monitor: MonitorPlan, checks: Checks) -> None:
+def check_slowdown(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> None:
     assert monitor.slowdown is not None
-    region, slow_ms = monitor.slowdown.region, sum(monitor.slowdown.phases) / 2
+    region = monitor.slowdown.region
+    slow_ms = sum(monitor.slowdown.phases) / 2
     series = checks[monitor.name, region]
-    slow = [place for place, check in enumerate(series) if check.ms > slow_ms]
+    slow_indexes = [index for index, check in enumerate(series) if check.duration_ms > slow_ms]
     [item] = api.items("region-comparison", monitor=monitor.name)
-    [(shown_region, shown)] = [
-        (cell["region"], one) for cell in item["regions"] for one in cell["slowdowns"]
+    [(reported_region, reported)] = [
+        (cell["region"], slowdown) for cell in item["regions"] for slowdown in cell["slowdowns"]
     ]
-    assert (shown_region, shown["phase"]) == (region, "tls"), shown
-    assert abs(from_text(shown["started_at"]) - series[slow[0]].at) < SAME_TIME, shown
-    assert abs(from_text(shown["ended_at"]) - series[slow[-1] + 1].at) < SAME_TIME, shown
+    assert (reported_region, reported["phase"]) == (region, "tls"), reported
+    assert (
+        abs(from_text(reported["started_at"]) - series[slow_indexes[0]].at) < TIME_TOLERANCE_SECONDS
+    ), reported
+    assert (
+        abs(from_text(reported["ended_at"]) - series[slow_indexes[-1] + 1].at)
+        < TIME_TOLERANCE_SECONDS
+    ), reported
 
 
-def check_events(api: Api, plan: Plan, checks: Checks) -> None:
+def check_events(api: Api, plan: HistoryPlan, checks: ChecksBySeries) -> None:
     for monitor in plan.monitors:
         if monitor.outage:
             check_outage(api, monitor, checks)

@@ -1,4 +1,4 @@
-"""Compares the quantiles of the API with those of the checks as they were generated."""
+"""Compares the API's quantiles with exact values computed from the generated checks."""
 
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
@@ -7,33 +7,34 @@ from typing import Any
 from urllib.parse import urlencode
 
 from harness.api import Api
-from harness.benchmarks.past import DAY, HOUR, Check, Checks
+from harness.benchmarks.generated_history import DAY, HOUR, ChecksBySeries, GeneratedCheck
 from harness.clock import from_text, to_text
 from harness.spans import Span
 
-GOAL = 0.02
-PERCENTS = (50, 95, 99)
-QUARTER = 6 * HOUR
-# Few points make steps of a quarter of a day or more, which are read from summaries.
-POINTS = (4, 12, 100)
-UNITS = {"s": 1, "m": 60, "h": HOUR, "d": DAY}
+MAX_RELATIVE_ERROR = 0.02
+PERCENTILES = (50, 95, 99)
+QUARTER_DAY = 6 * HOUR
+# Charts with few points have steps of six hours or more, which the API reads from summaries.
+CHART_POINT_COUNTS = (4, 12, 100)
+SECONDS_PER_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY}
 
 
 @dataclass(frozen=True)
-class Error:
-    share: float
-    where: str
+class QuantileError:
+    relative_error: float
+    description: str
 
 
-def ranges(past: Span) -> dict[str, list[Span]]:
-    """Ranges with packed days, with rows, and with both."""
-    first, last = past.start // QUARTER * QUARTER + QUARTER, past.end // QUARTER * QUARTER
-    end = past.end // 1 + 1
+def query_ranges(history_span: Span) -> dict[str, list[Span]]:
+    """Returns time ranges that cover packed results, individual rows, and a mix of the two."""
+    first = history_span.start // QUARTER_DAY * QUARTER_DAY + QUARTER_DAY
+    last = history_span.end // QUARTER_DAY * QUARTER_DAY
+    end = history_span.end // 1 + 1
     return {
         "from a quarter of a day": [
             Span(first, last),
-            Span(first + QUARTER, end),
-            Span(last - QUARTER, last),
+            Span(first + QUARTER_DAY, end),
+            Span(last - QUARTER_DAY, last),
         ],
         "from another time": [
             Span(first + 4_321, last - 1_234),
@@ -44,72 +45,79 @@ def ranges(past: Span) -> dict[str, list[Span]]:
     }
 
 
-def errors(
-    shown: Mapping[str, Any], series: list[Check], span: Span, where: str
-) -> Iterator[Error]:
-    """A quantile is the shortest duration that this share of the successful checks does not exceed."""
+def quantile_errors(
+    reported: Mapping[str, Any], series: list[GeneratedCheck], span: Span, context: str
+) -> Iterator[QuantileError]:
+    """Yields the relative error of each reported percentile, using the nearest-rank method."""
     first, last = (
         bisect_left(series, at, key=lambda check: check.at) for at in (span.start, span.end)
     )
-    durations = sorted(check.ms for check in series[first:last] if check.is_good)
-    where = f"{where}, {to_text(span.start)} to {to_text(span.end)}"
+    durations = sorted(check.duration_ms for check in series[first:last] if check.succeeded)
+    context = f"{context}, {to_text(span.start)} to {to_text(span.end)}"
     counts = last - first, last - first - len(durations)
-    assert (shown["checks"], shown["failed"]) == counts, (
-        f"{where}: (checks, failed) are {counts}, not {shown}"
+    assert (reported["checks"], reported["failed"]) == counts, (
+        f"{context}: (checks, failed) are {counts}, not {reported}"
     )
-    for percent in PERCENTS:
-        figure = shown[f"p{percent}"]
-        assert (figure is None) == (not durations), (
-            f"{where}: p{percent} of {len(durations)} durations is {figure}"
+
+    for percent in PERCENTILES:
+        reported_ms = reported[f"p{percent}"]
+        assert (reported_ms is None) == (not durations), (
+            f"{context}: p{percent} of {len(durations)} durations is {reported_ms}"
         )
         if durations:
             exact = durations[(len(durations) * percent + 99) // 100 - 1]
-            yield Error(abs(figure / exact - 1), f"{where}: p{percent} is {exact} ms, not {figure}")
+            yield QuantileError(
+                abs(reported_ms / exact - 1),
+                f"{context}: p{percent} is {exact} ms, not {reported_ms}",
+            )
 
 
-def comparison_errors(api: Api, checks: Checks, span: Span) -> Iterator[Error]:
+def comparison_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[QuantileError]:
     items = api.items("region-comparison", **{"from": to_text(span.start), "to": to_text(span.end)})
     cells = {(item["monitor"], cell["region"]): cell for item in items for cell in item["regions"]}
     assert cells.keys() == checks.keys(), f"the comparison has {sorted(cells)}"
-    for place, cell in cells.items():
-        yield from errors(cell, checks[place], span, " in ".join(place))
+    for series_key, cell in cells.items():
+        yield from quantile_errors(cell, checks[series_key], span, " in ".join(series_key))
 
 
-def series_errors(api: Api, checks: Checks, span: Span) -> Iterator[Error]:
+def series_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[QuantileError]:
     for monitor in api.items("monitors"):
-        for points in POINTS:
+        for points in CHART_POINT_COUNTS:
             query = urlencode(
                 {"from": to_text(span.start), "to": to_text(span.end), "points": points}
             )
             chart = api.call("GET", f"monitors/{monitor['id']}/series?{query}")
-            step = int(chart["step"][:-1]) * UNITS[chart["step"][-1]]
+            step = int(chart["step"][:-1]) * SECONDS_PER_UNIT[chart["step"][-1]]
             for region in chart["regions"]:
-                place = monitor["name"], region["region"]
+                series_key = monitor["name"], region["region"]
                 for point in region["points"]:
                     start = from_text(point["at"])
-                    yield from errors(
-                        point, checks[place], Span(start, start + step), " in ".join(place)
+                    yield from quantile_errors(
+                        point,
+                        checks[series_key],
+                        Span(start, start + step),
+                        " in ".join(series_key),
                     )
 
 
-def measure(api: Api, checks: Checks) -> bool:
+def measure(api: Api, checks: ChecksBySeries) -> bool:
     """Prints the largest errors, and returns whether they meet the goal."""
-    past = Span(
+    history_span = Span(
         min(series[0].at for series in checks.values()),
         max(series[-1].at for series in checks.values()),
     )
     is_met = True
-    for name, find in (
+    for name, find_errors in (
         ("`/region-comparison`", comparison_errors),
         ("`/monitors/{id}/series`", series_errors),
     ):
-        for kind, spans in ranges(past).items():
-            found = [error for span in spans for error in find(api, checks, span)]
-            worst = max(found, key=lambda error: error.share)
+        for kind, spans in query_ranges(history_span).items():
+            errors = [error for span in spans for error in find_errors(api, checks, span)]
+            worst = max(errors, key=lambda error: error.relative_error)
             print(
-                f"| {name}, {kind}: largest error of {len(found):,} quantiles | {worst.share:.2%} | {GOAL:.0%} |"
+                f"| {name}, {kind}: largest error of {len(errors):,} quantiles | {worst.relative_error:.2%} | {MAX_RELATIVE_ERROR:.0%} |"
             )
-            if worst.share > GOAL:
+            if worst.relative_error > MAX_RELATIVE_ERROR:
                 is_met = False
-                print(f"  {worst.where}")
+                print(f"  {worst.description}")
     return is_met

@@ -1,94 +1,112 @@
-"""Measures how soon the comparison opens, and the CPU time of learning, while real agents check."""
+"""Measures the region comparison's load time, and the CPU cost of learning baselines."""
 
 import time
 from statistics import median
 from urllib.parse import urlencode
 
 from harness.api import STORED, Api
-from harness.benchmarks.past import DAY, Plan, create_monitors, generate
+from harness.benchmarks.generated_history import DAY, HistoryPlan, create_monitors, generate_history
 from harness.clock import sleep, to_text, wait_for
 from harness.installation import Installation
 from harness.limits import SETTLE_DEADLINE, START_DEADLINE
 
-OPENING_GOAL = 1.0
-LEARNING_GOAL = 0.1
-OPENINGS = 5
+MAX_PAGE_LOAD_SECONDS = 1.0
+MAX_LEARNING_OVERHEAD = 0.1
+PAGE_LOAD_COUNT = 5
 ROUNDS = 3
 
 
-def prepare(installation: Installation, plan: Plan, interval: int, learns: bool = True) -> None:
-    """Generates the past, starts the agents, and waits until each series has a real result and a band."""
-    api, series = installation.api, sum(len(monitor.regions) for monitor in plan.monitors)
+def start_with_history(
+    installation: Installation, plan: HistoryPlan, interval: int, learn_baselines: bool = True
+) -> None:
+    """Generates history, starts the agents, and waits for live results and baselines."""
+    api = installation.api
+    series_count = sum(len(monitor.regions) for monitor in plan.monitors)
     create_monitors(installation, plan, interval)
-    # Otherwise it would wait for SQLite's only writer.
+    # SQLite allows only one writer, so a running control plane would block the generator.
     with installation.control_plane_absent(kill=False):
-        generate(installation, plan)
-        installation.control_plane.configure({"latency.learn": learns})
+        generate_history(installation, plan)
+        installation.control_plane.configure({"latency.learn": learn_baselines})
+
     for agent in installation.agents.values():
         agent.start()
     api.log_in()
-    wait_for("the first results", lambda: api.metric(STORED) >= series, START_DEADLINE + interval)
-    last = plan.monitors[-1].name
+    wait_for(
+        "the first results", lambda: api.metric(STORED) >= series_count, START_DEADLINE + interval
+    )
 
-    def has_bands() -> bool:
+    last_monitor = plan.monitors[-1].name
+
+    def has_baselines() -> bool:
         return all(
             cell["band"]
-            for item in api.items("region-comparison", monitor=last)
+            for item in api.items("region-comparison", monitor=last_monitor)
             for cell in item["regions"]
         )
 
-    wait_for("the bands", lambda: has_bands() == learns, SETTLE_DEADLINE)
+    wait_for("the bands", lambda: has_baselines() == learn_baselines, SETTLE_DEADLINE)
 
 
-def measure_opening(api: Api, plan: Plan, days: int) -> bool:
-    """Each request has another range, so that no cache can answer it."""
+def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
+    """Times the comparison. Each request uses a different range, so that it can't be cached."""
 
-    def read(most_pages: float) -> tuple[float, int, int]:
-        """Returns the seconds, the pages and the cells with checks."""
+    def fetch_pages(max_pages: float) -> tuple[float, int, int]:
+        """Returns the elapsed seconds, the page count, and the number of cells with data."""
         query = {"from": to_text(time.time() - days * DAY)}
-        began, pages, cells = time.monotonic(), 0, 0
-        while pages < most_pages:
+        started = time.monotonic()
+        pages = 0
+        cells = 0
+        while pages < max_pages:
             page = api.call("GET", f"region-comparison?{urlencode(query)}")
             pages += 1
             cells += sum(bool(cell["p99"]) for item in page["items"] for cell in item["regions"])
             if not page.get("next_cursor"):
                 break
             query["cursor"] = page["next_cursor"]
-        return time.monotonic() - began, pages, cells
+        return time.monotonic() - started, pages, cells
 
-    firsts = [read(1) for _ in range(OPENINGS)]
-    times, cells = [took for took, _, _ in firsts], min(cells for _, _, cells in firsts)
+    first_page_loads = [fetch_pages(1) for _ in range(PAGE_LOAD_COUNT)]
+    times = [elapsed for elapsed, _, _ in first_page_loads]
+    cells = min(cells for _, _, cells in first_page_loads)
     assert cells, "the first page has no figures"
-    what = f"the first page, {cells} cells: median and slowest of {OPENINGS}"
-    print(f"| {what} | {median(times):.2f} s and {max(times):.2f} s | {OPENING_GOAL:.0f} s |")
-    took, pages, cells = read(float("inf"))
+
+    label = f"the first page, {cells} cells: median and slowest of {PAGE_LOAD_COUNT}"
+    print(
+        f"| {label} | {median(times):.2f} s and {max(times):.2f} s | {MAX_PAGE_LOAD_SECONDS:.0f} s |"
+    )
+    elapsed, pages, cells = fetch_pages(float("inf"))
     assert cells == sum(len(monitor.regions) for monitor in plan.monitors), (
         f"all pages have {cells} cells"
     )
-    print(f"| all {pages} pages, {cells:,} cells | {took:.2f} s | |", flush=True)
-    return max(times) <= OPENING_GOAL
+    print(f"| all {pages} pages, {cells:,} cells | {elapsed:.2f} s | |", flush=True)
+    return max(times) <= MAX_PAGE_LOAD_SECONDS
 
 
-def measure_learning(learning: Installation, other: Installation, seconds: int) -> bool:
-    """Both run side by side, so that the machine's load affects them alike."""
+def measure_learning_overhead(
+    with_learning: Installation, without_learning: Installation, seconds: int
+) -> bool:
+    """Measures both installations at once, so that background load affects them equally."""
 
-    def sample() -> list[tuple[float, float]]:
+    def read_cpu_and_result_counts() -> list[tuple[float, float]]:
         return [
-            (one.control_plane.cpu_seconds(), one.api.metric(STORED)) for one in (learning, other)
+            (installation.control_plane.cpu_seconds(), installation.api.metric(STORED))
+            for installation in (with_learning, without_learning)
         ]
 
-    shares = []
+    overheads = []
     for _ in range(ROUNDS):
-        before = sample()
+        before = read_cpu_and_result_counts()
         sleep(seconds)
-        on, off = (
+        cost_with, cost_without = (
             1e6 * (new[0] - old[0]) / (new[1] - old[1])
-            for old, new in zip(before, sample(), strict=True)
+            for old, new in zip(before, read_cpu_and_result_counts(), strict=True)
         )
         print(
-            f"| CPU time for a result, with and without learning | {on:.0f} µs and {off:.0f} µs | |",
+            f"| CPU time for a result, with and without learning | {cost_with:.0f} µs and {cost_without:.0f} µs | |",
             flush=True,
         )
-        shares.append(on / off - 1)
-    print(f"| learning adds, median of {ROUNDS} | {median(shares):+.1%} | {LEARNING_GOAL:+.0%} |")
-    return median(shares) <= LEARNING_GOAL
+        overheads.append(cost_with / cost_without - 1)
+    print(
+        f"| learning adds, median of {ROUNDS} | {median(overheads):+.1%} | {MAX_LEARNING_OVERHEAD:+.0%} |"
+    )
+    return median(overheads) <= MAX_LEARNING_OVERHEAD

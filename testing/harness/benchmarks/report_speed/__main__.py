@@ -1,4 +1,4 @@
-"""Compares reports with the generated checks, and times them. The exit code is 1 if a figure misses its goal."""
+"""Verifies reports against generated checks, and times them. Exits with 1 if a goal is missed."""
 
 import argparse
 import math
@@ -11,81 +11,92 @@ from statistics import median
 from urllib.parse import urlencode
 
 from harness.api import Api
-from harness.benchmarks.copies import copy_pasts
-from harness.benchmarks.past import (
+from harness.benchmarks.generated_history import (
     DAY,
     HOUR,
     REGIONS,
-    Checks,
+    ChecksBySeries,
     create_monitors,
-    draw_plan,
-    generate_logged,
+    generate_history_with_checks,
     idle_installation,
+    random_history_plan,
 )
+from harness.benchmarks.history_copy import copy_history
 from harness.clock import to_text
 
-SMALL = {"monitors": [4], "generated": 2, "days": 2, "interval": 300}
-GOAL = 3.0
-GROWTH_GOAL = 12
-QUANTILE_ERROR = 0.02
-RECENT_MONITORS = 2_000
+SMALL_RUN_OPTIONS = {"monitors": [4], "generated": 2, "days": 2, "interval": 300}
+MAX_REPORT_SECONDS = 3.0
+MAX_GROWTH_FACTOR = 12
+MAX_QUANTILE_ERROR = 0.02
+MAX_MONITORS_WITH_RECENT_CHECKS = 2_000
 RUNS = 3
 
 
-def compare(
-    api: Api, checks: Checks, query: str, period: tuple[float, float], monitors: int
+def verify_report(
+    api: Api, checks: ChecksBySeries, query: str, period: tuple[float, float], monitor_count: int
 ) -> None:
     report = api.call("GET", f"reports?{query}")
     rows = {row["name"]: row for row in report["monitors"]}
     if until := report.get("checks_until"):
-        assert monitors > RECENT_MONITORS, until
+        assert monitor_count > MAX_MONITORS_WITH_RECENT_CHECKS, until
         period = period[0], datetime.fromisoformat(until).timestamp()
-    assert sum(row["figures"]["checks"]["total"] > 0 for row in rows.values()) == monitors
-    for (monitor, region), made in checks.items():
-        within = [check for check in made if period[0] <= check.at < period[1]]
-        good = sorted(check.ms for check in within if check.is_good)
-        found = next(one["checks"] for one in rows[monitor]["regions"] if one["region"] == region)
-        assert (found["total"], found["failed"]) == (len(within), len(within) - len(good)), (
+
+    assert sum(row["figures"]["checks"]["total"] > 0 for row in rows.values()) == monitor_count
+    for (monitor, region), generated in checks.items():
+        in_period = [check for check in generated if period[0] <= check.at < period[1]]
+        durations = sorted(check.duration_ms for check in in_period if check.succeeded)
+        reported = next(
+            entry["checks"] for entry in rows[monitor]["regions"] if entry["region"] == region
+        )
+        assert (reported["total"], reported["failed"]) == (
+            len(in_period),
+            len(in_period) - len(durations),
+        ), (
             monitor,
             region,
-            found,
+            reported,
         )
+
         for percent in 50, 95, 99:
-            exact = good[math.ceil(len(good) * percent / 100) - 1]
-            assert abs(found[f"p{percent}_ms"] / exact - 1) <= QUANTILE_ERROR, (
+            exact = durations[math.ceil(len(durations) * percent / 100) - 1]
+            assert abs(reported[f"p{percent}_ms"] / exact - 1) <= MAX_QUANTILE_ERROR, (
                 monitor,
                 region,
-                found,
+                reported,
                 exact,
             )
 
 
-def seconds(api: Api, query: str) -> float:
-    began = time.monotonic()
+def time_report(api: Api, query: str) -> float:
+    started = time.monotonic()
     status, text = api.exchange("GET", f"/api/v1/reports?{query}&format=html")
     assert status == 200, text
-    return time.monotonic() - began
+    return time.monotonic() - started
 
 
-def measure(options: argparse.Namespace, monitors: int) -> list[float]:
-    """The median time of each period."""
-    regions, medians = REGIONS[: options.regions], []
-    plan = draw_plan(monitors, regions, options.days + 2)
+def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
+    """Returns the median report time in seconds for a completed month and for the current month."""
+    regions = REGIONS[: options.regions]
+    medians = []
+    plan = random_history_plan(monitor_count, regions, options.days + 2)
     with idle_installation(options.programs, None, regions) as installation:
-        api, control_plane = installation.api, installation.control_plane
+        api = installation.api
+        control_plane = installation.control_plane
         create_monitors(installation, plan, options.interval)
         api.create("objectives", {"name": "all", "labels": {"past": "generated"}, "target": 99.9})
         control_plane.stop(kill=False)
-        checks = generate_logged(
+
+        checks = generate_history_with_checks(
             installation, replace(plan, monitors=plan.monitors[: options.generated])
         )
-        # Midnight in Berlin's winter. Both ends cut a summary, which is the slow case.
+        # Midnight in Berlin in winter. Neither end aligns with a summary, which is the slow case.
         now = int(time.time())
         end = (now - 7 * HOUR) // DAY * DAY - HOUR
         start = end - options.days * DAY
-        copy_pasts(
+        copy_history(
             installation.folder / "control-plane.db", [at // DAY for at in (start, end, now)]
         )
+
         # No agent runs, so a scheduler would open an incident for every monitor.
         control_plane.start_and_wait("--roles", "api")
         api.log_in()
@@ -93,10 +104,10 @@ def measure(options: argparse.Namespace, monitors: int) -> list[float]:
             query = urlencode(
                 {"from": to_text(start), "to": to_text(until), "time_zone": "Europe/Berlin"}
             )
-            times = [seconds(api, query) for _ in range(RUNS)]
-            compare(api, checks, query, (start, until), monitors)
+            times = [time_report(api, query) for _ in range(RUNS)]
+            verify_report(api, checks, query, (start, until), monitor_count)
             print(
-                f"| {monitors:,} | {name} | {median(times):.2f} s | {max(times):.2f} s |",
+                f"| {monitor_count:,} | {name} | {median(times):.2f} s | {max(times):.2f} s |",
                 flush=True,
             )
             medians.append(median(times))
@@ -108,24 +119,30 @@ def main() -> int:
         prog="python3 -m harness.benchmarks.report_speed", description=__doc__
     )
     parser.add_argument(
-        "programs", type=lambda path: Path(path).resolve(), help="the folder with the programs"
+        "programs",
+        type=lambda path: Path(path).resolve(),
+        help="the directory that contains the binaries",
     )
     parser.add_argument("--monitors", type=int, nargs="+", default=[1_000, 10_000])
     parser.add_argument(
-        "--generated", type=int, default=10, help="monitors whose past the others copy"
+        "--generated", type=int, default=10, help="monitors to generate history for"
     )
     parser.add_argument("--regions", type=int, default=3, choices=range(1, len(REGIONS) + 1))
     parser.add_argument("--days", type=int, default=31)
     parser.add_argument("--interval", type=int, default=60, help="seconds")
-    parser.add_argument("--small", action="store_true", help="only the comparison, of a small past")
+    parser.add_argument(
+        "--small", action="store_true", help="only verify the reports, on a short history"
+    )
+
     if parser.parse_args().small:
-        parser.set_defaults(**SMALL)
+        parser.set_defaults(**SMALL_RUN_OPTIONS)
     options = parser.parse_args()
     print(f"| monitors | period | median of {RUNS} | slowest |\n|---|---|---|---|", flush=True)
-    times = [measure(options, monitors) for monitors in options.monitors]
+
+    times = [measure(options, monitor_count) for monitor_count in options.monitors]
     is_quick = all(
-        few <= GOAL and many <= few * GROWTH_GOAL
-        for few, many in zip(times[0], times[-1], strict=True)
+        small_seconds <= MAX_REPORT_SECONDS and large_seconds <= small_seconds * MAX_GROWTH_FACTOR
+        for small_seconds, large_seconds in zip(times[0], times[-1], strict=True)
     )
     return 0 if options.small or is_quick else 1
 

@@ -1,1 +1,1 @@
-"""Large installations: a storm of failures, bulk changes, and the move to PostgreSQL."""
+"""Load tests for large installations: mass outages, bulk changes, failover and migration."""

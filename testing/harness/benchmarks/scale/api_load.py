@@ -1,4 +1,4 @@
-"""Runs the operators' k6 script against an installation whose agents check all its monitors."""
+"""Runs deploy/k6/api.js against an installation while its agents run checks."""
 
 import json
 import os
@@ -8,33 +8,42 @@ from pathlib import Path
 from harness.clock import Broken, sleep, wait_for
 from harness.limits import REGIONS, START_DEADLINE
 
-from .database import number
-from .large import large_installation
-from .storm import furnish, is_at_rest, targets
+from .database import query_int
+from .large_installation import large_installation
+from .storm import is_steady_state, nginx_targets, start_workload
 
-SCRIPT = Path(__file__).parents[4] / "deploy" / "k6" / "api.js"
-GOAL_MS = 50
-DURATION = "http_req_duration"
+K6_SCRIPT = Path(__file__).parents[4] / "deploy" / "k6" / "api.js"
+MAX_P95_MS = 50
+DURATION_METRIC = "http_req_duration"
 # The exit status of k6 after a complete run that missed a threshold.
-THRESHOLD_MISSED = 99
+THRESHOLD_EXIT_CODE = 99
 
 
-def run(programs: Path, postgres: str | None, count: int, interval: int) -> list[str]:
-    """Returns the goals that it missed."""
-    with large_installation(programs, postgres, REGIONS) as site, targets(site) as addresses:
-        furnish(site, addresses, count, interval)
+def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: int) -> list[str]:
+    """Runs the benchmark, and returns a description of each missed goal."""
+    with (
+        large_installation(bin_dir, postgres_url, REGIONS) as installation,
+        nginx_targets(installation) as addresses,
+    ):
+        start_workload(installation, addresses, monitor_count, interval)
         sleep(interval)
-        checked = "SELECT count(DISTINCT series) FROM checks"
+        count_series_sql = "SELECT count(DISTINCT series) FROM checks"
         wait_for(
             "results of all regions",
-            lambda: number(site, checked) >= count * len(REGIONS),
+            lambda: query_int(installation, count_series_sql) >= monitor_count * len(REGIONS),
             START_DEADLINE,
         )
-        wait_for("the first records", lambda: is_at_rest(site), START_DEADLINE)
-        token = site.api.call("POST", "api-tokens", {"name": "k6", "role": "viewer"})["token"]
-        summary = site.folder / "k6.json"
-        environment = {"PATH": os.environ["PATH"], "HOME": str(site.folder)}
-        environment |= {"HYPERVERGE_URL": f"http://{site.api.address}", "HYPERVERGE_TOKEN": token}
+        wait_for("the first records", lambda: is_steady_state(installation), START_DEADLINE)
+
+        token = installation.api.call("POST", "api-tokens", {"name": "k6", "role": "viewer"})[
+            "token"
+        ]
+        summary = installation.folder / "k6.json"
+        environment = {"PATH": os.environ["PATH"], "HOME": str(installation.folder)}
+        environment |= {
+            "HYPERVERGE_URL": f"http://{installation.api.address}",
+            "HYPERVERGE_TOKEN": token,
+        }
         command = [
             "k6",
             "run",
@@ -42,29 +51,32 @@ def run(programs: Path, postgres: str | None, count: int, interval: int) -> list
             "--no-usage-report",
             "--address=",
             f"--summary-export={summary}",
-            str(SCRIPT),
+            str(K6_SCRIPT),
         ]
         status = subprocess.run(
             command, check=False, env=environment, stdout=subprocess.DEVNULL
         ).returncode
-        if status not in (0, THRESHOLD_MISSED):
+
+        if status not in (0, THRESHOLD_EXIT_CODE):
             raise Broken(f"k6 ended with status {status}")
-        site.require_alive()
+        installation.require_alive()
         metrics = json.loads(summary.read_text())["metrics"]
-    prefix = f"{DURATION}{{name:"
+
+    prefix = f"{DURATION_METRIC}{{name:"
     pages = {
         name.removeprefix(prefix)[:-1]: times
         for name, times in sorted(metrics.items())
         if name.startswith(prefix)
     }
     for page, times in (
-        pages | {f"all {metrics['http_reqs']['count']} requests": metrics[DURATION]}
+        pages | {f"all {metrics['http_reqs']['count']} requests": metrics[DURATION_METRIC]}
     ).items():
         print(
             f"{page}: median {times['med']:.1f} ms, p95 {times['p(95)']:.1f} ms, slowest {times['max']:.0f} ms"
         )
+
     goals = {
         "no request fails": metrics["http_req_failed"]["value"] == 0,
-        f"p95 is under {GOAL_MS} ms": metrics[DURATION]["p(95)"] < GOAL_MS,
+        f"p95 is under {MAX_P95_MS} ms": metrics[DURATION_METRIC]["p(95)"] < MAX_P95_MS,
     }
-    return [goal for goal, holds in goals.items() if not holds]
+    return [goal for goal, is_met in goals.items() if not is_met]

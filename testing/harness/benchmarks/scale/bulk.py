@@ -1,4 +1,4 @@
-"""Applies and prunes monitors in one request, and then ten times as many. A job reports meanwhile."""
+"""Checks that bulk apply and prune scale linearly, and don't block heartbeat pings."""
 
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
@@ -7,87 +7,101 @@ from urllib.parse import urlsplit
 
 from harness.clock import Broken
 
-from .large import large_installation
-from .usage import cpu_seconds, seconds_of
+from .large_installation import large_installation
+from .usage import server_cpu_seconds, time_request
 
-GROWTH = 12
-LONGEST_WAIT = 1.0
-# Shorter times are mostly noise.
-SHORTEST = 0.1
+MAX_GROWTH_FACTOR = 12
+MAX_BLOCKED_SECONDS = 1.0
+# Shorter measurements are mostly noise, so they are rounded up to this value.
+NOISE_FLOOR_SECONDS = 0.1
 
 
 @dataclass(frozen=True)
-class Cost:
+class ApplyCost:
     seconds: float
-    cpu: float
-    ping: float
-    ready: float
+    cpu_seconds: float
+    slowest_ping_seconds: float
+    slowest_ready_seconds: float
 
 
-def measure(programs: Path, postgres: str | None, count: int) -> dict[str, Cost]:
-    with large_installation(programs, postgres, ()) as site, ThreadPoolExecutor(3) as pool:
-        api = site.api
-        job = api.create(
+def measure(bin_dir: Path, postgres_url: str | None, count: int) -> dict[str, ApplyCost]:
+    with (
+        large_installation(bin_dir, postgres_url, ()) as installation,
+        ThreadPoolExecutor(3) as pool,
+    ):
+        api = installation.api
+        heartbeat_id = api.create(
             "monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1h"}
         )
-        ping = urlsplit(api.call("GET", f"monitors/{job}/heartbeat")["url"]).path
+        ping_path = urlsplit(api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"]).path
         monitors = [
-            {"kind": "Monitor", "name": f"m{n}", "target": f"http://{site.webhook}/"}
-            for n in range(count)
+            {"kind": "Monitor", "name": f"m{index}", "target": f"http://{installation.webhook}/"}
+            for index in range(count)
         ]
 
-        def get(path: str) -> None:
+        def require_ok(path: str) -> None:
             if not api.accepts(path):
                 raise Broken(f"{path} is refused")
 
-        def cost(kept: int, changes: int, dry_run: bool = False) -> Cost:
+        def measure_apply(
+            resource_count: int, expected_changes: int, dry_run: bool = False
+        ) -> ApplyCost:
             def apply() -> None:
                 body = {
                     "source": "bulk",
-                    "resources": monitors[:kept],
+                    "resources": monitors[:resource_count],
                     "prune": True,
                     "dry_run": dry_run,
                 }
-                answer = api.call("POST", "apply", body)
-                assert (answer["applied"], len(answer["items"])) == (not dry_run, changes), answer[
-                    "items"
-                ][:1]
+                response = api.call("POST", "apply", body)
+                assert (response["applied"], len(response["items"])) == (
+                    not dry_run,
+                    expected_changes,
+                ), response["items"][:1]
 
-            def slowest(path: str) -> float:
+            def slowest_request_during_apply(path: str) -> float:
                 longest = 0.0
-                while wait([applying], 0.1).not_done:
-                    longest = max(longest, seconds_of(lambda: get(path)))
+                while wait([apply_future], 0.1).not_done:
+                    longest = max(longest, time_request(lambda: require_ok(path)))
                 return longest
 
-            before, applying = cpu_seconds(site, postgres), pool.submit(seconds_of, apply)
-            waits = list(pool.map(slowest, (ping, "/ready")))
-            return Cost(applying.result(), cpu_seconds(site, postgres) - before, *waits)
+            before = server_cpu_seconds(installation, postgres_url)
+            apply_future = pool.submit(time_request, apply)
+            waits = list(pool.map(slowest_request_during_apply, (ping_path, "/ready")))
+            return ApplyCost(
+                apply_future.result(),
+                server_cpu_seconds(installation, postgres_url) - before,
+                *waits,
+            )
 
         half = count // 2
-        costs = {"create": cost(count, count), "unchanged": cost(count, 0)}
+        costs = {"create": measure_apply(count, count), "unchanged": measure_apply(count, 0)}
         costs |= {
-            "prune half, dry run": cost(count - half, half, dry_run=True),
-            "prune half": cost(count - half, half),
+            "prune half, dry run": measure_apply(count - half, half, dry_run=True),
+            "prune half": measure_apply(count - half, half),
         }
-    for name, one in costs.items():
+
+    for name, cost in costs.items():
         print(
-            f"{count}, {name}: {one.seconds:.2f} s, CPU {one.cpu:.2f} s; ping {one.ping:.2f} s, /ready {one.ready:.2f} s"
+            f"{count}, {name}: {cost.seconds:.2f} s, CPU {cost.cpu_seconds:.2f} s; ping {cost.slowest_ping_seconds:.2f} s, /ready {cost.slowest_ready_seconds:.2f} s"
         )
     return costs
 
 
-def run(programs: Path, postgres: str | None, count: int) -> list[str]:
-    """Returns the goals that it missed."""
-    few, many = measure(programs, postgres, count // 10), measure(programs, postgres, count)
+def run(bin_dir: Path, postgres_url: str | None, monitor_count: int) -> list[str]:
+    """Runs the benchmark, and returns a description of each missed goal."""
+    small_costs = measure(bin_dir, postgres_url, monitor_count // 10)
+    large_costs = measure(bin_dir, postgres_url, monitor_count)
     goals = {}
-    for name, cost in many.items():
-        goals[f"{name} takes {GROWTH} times as long at most"] = cost.seconds < GROWTH * max(
-            few[name].seconds, SHORTEST
+    for name, cost in large_costs.items():
+        goals[f"{name} takes {MAX_GROWTH_FACTOR} times as long at most"] = (
+            cost.seconds < MAX_GROWTH_FACTOR * max(small_costs[name].seconds, NOISE_FLOOR_SECONDS)
         )
-        goals[f"{name} takes {GROWTH} times the CPU at most"] = cost.cpu < GROWTH * max(
-            few[name].cpu, SHORTEST
+        goals[f"{name} takes {MAX_GROWTH_FACTOR} times the CPU at most"] = (
+            cost.cpu_seconds
+            < MAX_GROWTH_FACTOR * max(small_costs[name].cpu_seconds, NOISE_FLOOR_SECONDS)
         )
-        goals[f"{name} holds nothing up for {LONGEST_WAIT} s"] = (
-            max(cost.ping, cost.ready) < LONGEST_WAIT
+        goals[f"{name} holds nothing up for {MAX_BLOCKED_SECONDS} s"] = (
+            max(cost.slowest_ping_seconds, cost.slowest_ready_seconds) < MAX_BLOCKED_SECONDS
         )
-    return [goal for goal, holds in goals.items() if not holds]
+    return [goal for goal, is_met in goals.items() if not is_met]

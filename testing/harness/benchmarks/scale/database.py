@@ -1,4 +1,4 @@
-"""Reads the database of a running installation, for what the API shows only monitor by monitor."""
+"""Queries an installation's database directly, for totals that the API doesn't provide."""
 
 import sqlite3
 from contextlib import closing
@@ -7,8 +7,8 @@ from harness.database import query
 from harness.installation import Installation
 
 
-def rows(site: Installation, sql: str) -> list[tuple[str, ...]]:
-    url = str(site.control_plane.settings["database.url"])
+def query_rows(installation: Installation, sql: str) -> list[tuple[str, ...]]:
+    url = str(installation.control_plane.settings["database.url"])
     if not url.startswith("sqlite://"):
         return [tuple(line.split("|")) for line in query(url, sql).splitlines()]
     with closing(
@@ -17,5 +17,5 @@ def rows(site: Installation, sql: str) -> list[tuple[str, ...]]:
         return [tuple(map(str, row)) for row in database.execute(sql)]
 
 
-def number(site: Installation, sql: str) -> int:
-    return int(rows(site, sql)[0][0])
+def query_int(installation: Installation, sql: str) -> int:
+    return int(query_rows(installation, sql)[0][0])

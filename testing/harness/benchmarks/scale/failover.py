@@ -1,6 +1,7 @@
-"""Kills replicas and crashes PostgreSQL's primary while targets fail and recover. Nothing may be lost or doubled.
+"""Kills replicas and the PostgreSQL primary during outages, and checks for lost or duplicate data.
 
-The run is one round of the timeline, so all its checks apply: history, incidents, notifications, reports and objectives.
+The run is one round of the timeline test, so it verifies history, incidents, notifications, reports
+and SLOs.
 """
 
 import time
@@ -17,144 +18,171 @@ from harness.limits import REGIONS, SETTLE_DEADLINE, START_DEADLINE
 from harness.postgres_pair import PostgresPair, postgres_pair
 from harness.programs import ControlPlane
 from harness.spans import Span
-from harness.timeline.checks.history import largest_error
-from harness.timeline.draw import MonitorPlan, RoundPlan
-from harness.timeline.limits import PRINTED_FAILURES, QUIET_END
-from harness.timeline.log import Fault, Settings
-from harness.timeline.report import failure
+from harness.timeline.checks.history import max_downtime_error
+from harness.timeline.limits import COOLDOWN_SECONDS, MAX_PRINTED_FAILURES
+from harness.timeline.log import Fault, MonitorSettings
+from harness.timeline.plan import MonitorPlan, RoundPlan
+from harness.timeline.report import describe_failure
 from harness.timeline.rounds import Round
 
 from . import ledger
-from .database import number
-from .large import large_installation, start_replicas
+from .database import query_int
+from .large_installation import large_installation, start_replicas
 
 SECONDS_PER_EVENT = 1.2
-# At each event, this share of the targets begins to fail.
-FAILING_SHARE = 0.01
-# Every outage of this length must be notified.
+# The fraction of targets that start failing at each kill or failover.
+FAILING_FRACTION = 0.01
+# The range of outage durations. Even the shortest must trigger a notification.
 FAULT_SECONDS = (15.0, 25.0)
-BETWEEN_FAULTS = 20.0
+SECONDS_BETWEEN_FAULTS = 20.0
 
 
-def break_targets(played: Round, chance: Random) -> None:
-    now, logs = time.time(), [monitor.log for monitor in played.monitors]
+def break_targets(test_round: Round, rng: Random) -> None:
+    now = time.time()
+    logs = [monitor.log for monitor in test_round.monitors]
     healthy = [
-        log for log in logs if all(fault.span.end + BETWEEN_FAULTS < now for fault in log.faults)
+        log
+        for log in logs
+        if all(fault.span.end + SECONDS_BETWEEN_FAULTS < now for fault in log.faults)
     ]
-    for log in chance.sample(healthy, min(len(healthy), ceil(FAILING_SHARE * len(logs)))):
+    for log in rng.sample(healthy, min(len(healthy), ceil(FAILING_FRACTION * len(logs)))):
         log.faults.append(
-            Fault("all-regions", Span(now, now + chance.uniform(*FAULT_SECONDS)), "down")
+            Fault("all-regions", Span(now, now + rng.uniform(*FAULT_SECONDS)), "down")
         )
 
 
-def play(
-    played: Round, running: list[ControlPlane], pair: PostgresPair, kills: int, failovers: int
+def inject_failures(
+    test_round: Round, replicas: list[ControlPlane], pair: PostgresPair, kills: int, failovers: int
 ) -> None:
-    site, chance, start, events = (
-        played.installation,
-        played.plan.random("events"),
-        time.time(),
-        kills + failovers,
-    )
-    crashes = {int((place + 0.5) * events / failovers) for place in range(failovers)}
-    for event in range(events):
-        break_targets(played, chance)
-        # Agents send once a second. The random pause lets events hit each phase of that.
-        sleep_until(start + (event + chance.random()) * SECONDS_PER_EVENT)
-        began = time.time()
-        if event in crashes:
+    installation = test_round.installation
+    rng = test_round.plan.rng("events")
+    start = time.time()
+    event_count = kills + failovers
+    failover_steps = {int((index + 0.5) * event_count / failovers) for index in range(failovers)}
+    for event in range(event_count):
+        break_targets(test_round, rng)
+        # Agents send results once a second, so jitter spreads the kills across that cycle.
+        sleep_until(start + (event + rng.random()) * SECONDS_PER_EVENT)
+        started = time.time()
+        if event in failover_steps:
             pair.fail_over()
         else:
-            victim = chance.choice(running)
+            victim = rng.choice(replicas)
             victim.require_alive()
             victim.stop(kill=True)
             victim.start()
-        wait_for("all replicas", lambda: all(one.is_ready() for one in running), START_DEADLINE)
-        if event in crashes:
+
+        wait_for(
+            "all replicas", lambda: all(replica.is_ready() for replica in replicas), START_DEADLINE
+        )
+        if event in failover_steps:
             print(
-                f"failover: all replicas are ready after {played.stage.note(began, 'failover').length:.1f} s",
+                f"failover: all replicas are ready after {test_round.controller.log_action(started, 'failover').length:.1f} s",
                 flush=True,
             )
-    sessions, results = (
-        len(list(ledger.logged(site, "session established"))),
-        ledger.acknowledged(site).total(),
-    )
+
+    sessions = len(list(ledger.agent_log_entries(installation, "session established")))
+    results = ledger.acknowledged_results(installation).total()
     print(f"{kills} kills and {failovers} failovers took {time.time() - start:.0f} s")
     print(
-        f"until then: {sessions} sessions, {results} results acknowledged, {len(site.notifications)} notifications",
+        f"until then: {sessions} sessions, {results} results acknowledged, {len(installation.notifications)} notifications",
         flush=True,
     )
-    ends = [fault.span.end for monitor in played.monitors for fault in monitor.log.faults]
-    played.span = Span(start, max([time.time(), *ends]) + QUIET_END)
-    sleep_until(played.span.end)
+
+    ends = [fault.span.end for monitor in test_round.monitors for fault in monitor.log.faults]
+    test_round.span = Span(start, max([time.time(), *ends]) + COOLDOWN_SECONDS)
+    sleep_until(test_round.span.end)
 
 
-def wait_for_backlog(played: Round) -> None:
-    """Comparing all monitors again and again would stall the targets, which run in this process."""
-    end = int(played.span.end * 1000)
-    behind = f"""SELECT (SELECT count(*) FROM agents WHERE complete_through < {end})
+def wait_for_backlog(test_round: Round) -> None:
+    """Polls the database, because repeated full comparisons would stall the in-process targets."""
+    end = int(test_round.span.end * 1000)
+    backlog_sql = f"""SELECT (SELECT count(*) FROM agents WHERE complete_through < {end})
         + (SELECT count(*) FROM outdated_records WHERE from_at < {end})"""
-    while number(played.installation, behind) and time.time() < played.span.end + SETTLE_DEADLINE:
+    while (
+        query_int(test_round.installation, backlog_sql)
+        and time.time() < test_round.span.end + SETTLE_DEADLINE
+    ):
         sleep(1)
     print(
-        f"waited {time.time() - played.span.end:.0f} s for the backlog and its history", flush=True
+        f"waited {time.time() - test_round.span.end:.0f} s for the backlog and its history",
+        flush=True,
     )
 
 
-def compare_with_truth(played: Round) -> Iterator[str]:
-    wait_for_backlog(played)
-    played.compare_until_right(list(played.monitors), SETTLE_DEADLINE)
-    findings = played.findings.values()
-    for finding in [one for one in findings if one.problems][:PRINTED_FAILURES]:
-        print("\n".join(failure(played, finding)))
-    faults = sum(len(one.truth.log.faults) for one in findings)
-    clear = sum(
-        outage.is_certain and outage.is_distinct for one in findings for outage in one.truth.outages
+def compare_with_truth(test_round: Round) -> Iterator[str]:
+    wait_for_backlog(test_round)
+    test_round.poll_until_correct(list(test_round.monitors), SETTLE_DEADLINE)
+    comparisons = test_round.comparisons.values()
+    for comparison in [comparison for comparison in comparisons if comparison.problems][
+        :MAX_PRINTED_FAILURES
+    ]:
+        print("\n".join(describe_failure(test_round, comparison)))
+
+    faults = sum(len(comparison.truth.log.faults) for comparison in comparisons)
+    observed_outages = sum(
+        outage.requires_incident and outage.has_clear_bounds
+        for comparison in comparisons
+        for outage in comparison.truth.outages
     )
-    error = max(largest_error(one.truth, one.answers) for one in findings)
-    print(f"{faults} outages, {len(played.installation.notifications)} notifications")
+    error = max(
+        max_downtime_error(comparison.truth, comparison.answers) for comparison in comparisons
+    )
+    print(f"{faults} outages, {len(test_round.installation.notifications)} notifications")
     print(f"the largest error of a down time is {error:.2f} intervals", flush=True)
-    # The checks excuse an outage whose beginning or end no agent saw.
-    if clear != faults:
-        yield f"the agents see each of the {faults} outages from beginning to end, not {clear}"
-    failed = Counter(check for one in findings for check in {check for check, _ in one.problems})
+
+    # The timeline checks skip outages that were only partly observed, so require that none were.
+    if observed_outages != faults:
+        yield f"the agents see each of the {faults} outages from beginning to end, not {observed_outages}"
+    failed = Counter(
+        check for comparison in comparisons for check in {check for check, _ in comparison.problems}
+    )
     yield from (
         f"the check {check!r} holds: {count} monitors are wrong"
         for check, count in sorted(failed.items())
     )
 
 
-def judge(played: Round) -> list[str]:
-    site, missed = played.installation, list(compare_with_truth(played))
-    # A delivery that a killed replica had claimed waits for the end of its lease.
+def find_missed_goals(test_round: Round) -> list[str]:
+    installation = test_round.installation
+    missed = list(compare_with_truth(test_round))
+    # A delivery that a killed replica had claimed is retried only after its lease expires.
     with suppress(Broken):
         wait_for(
-            "the deliveries", lambda: not any(ledger.compare_deliveries(site)), SETTLE_DEADLINE
+            "the deliveries",
+            lambda: not any(ledger.compare_deliveries(installation)),
+            SETTLE_DEADLINE,
         )
-    missed += ledger.compare_deliveries(site)
-    for agent in site.agents.values():
+    missed += ledger.compare_deliveries(installation)
+    for agent in installation.agents.values():
         agent.stop(kill=False)
-    return [*missed, *ledger.compare_results(site, played.monitors)]
+    return [*missed, *ledger.compare_results(installation, test_round.monitors)]
 
 
 def run(
-    programs: Path, count: int, planes: int, kills: int, failovers: int, seed: int
+    bin_dir: Path, monitor_count: int, replica_count: int, kills: int, failovers: int, seed: int
 ) -> list[str]:
-    """Returns the goals that it missed."""
-    with postgres_pair() as pair, large_installation(programs, pair.url, REGIONS) as site:
-        alerting, running = Alerting(site), start_replicas(site, planes)
-        for agent in site.agents.values():
+    """Runs the benchmark, and returns a description of each missed goal."""
+    with postgres_pair() as pair, large_installation(bin_dir, pair.url, REGIONS) as installation:
+        alerting = Alerting(installation)
+        replicas = start_replicas(installation, replica_count)
+        for agent in installation.agents.values():
             ledger.log_acknowledgements(agent)
             agent.start()
-        plans = [MonitorPlan(Settings(f"m{place}"), faults=()) for place in range(count)]
-        played = Round(
-            site, alerting, RoundPlan(seed, number=0, event="failover", event_at=0, monitors=plans)
+
+        plans = [
+            MonitorPlan(MonitorSettings(f"m{index}"), faults=()) for index in range(monitor_count)
+        ]
+        test_round = Round(
+            installation,
+            alerting,
+            RoundPlan(seed, number=0, event="failover", event_at=0, monitors=plans),
         )
-        played.create(plans)
+        test_round.create_monitors(plans)
         wait_for(
             "the first checks",
-            lambda: all(one.is_warm() for one in played.monitors),
+            lambda: all(monitor.is_warmed_up() for monitor in test_round.monitors),
             START_DEADLINE,
         )
-        play(played, running, pair, kills, failovers)
-        return judge(played)
+        inject_failures(test_round, replicas, pair, kills, failovers)
+        return find_missed_goals(test_round)

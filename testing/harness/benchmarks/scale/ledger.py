@@ -1,4 +1,4 @@
-"""Compares stored results and deliveries, one by one, with the logs of the agents, the targets and the receiver."""
+"""Reconciles stored results and deliveries with the agent, target and webhook logs."""
 
 import json
 from collections import Counter
@@ -9,26 +9,26 @@ from harness.installation import Installation
 from harness.programs import Program
 from harness.timeline.monitor import Monitor
 
-from .database import rows
+from .database import query_rows
 
-Tally = Counter[tuple[str, ...]]
+RowCounts = Counter[tuple[str, ...]]
 
-ACKNOWLEDGED = "batch acknowledged"
-CHECKS = "checks c JOIN series s ON s.id = c.series JOIN regions r ON r.id = s.region_id"
-# The own check of each slot. Agents do not log confirmation checks.
-SLOTS = f"SELECT s.monitor_id, r.name, c.revision, c.slot FROM {CHECKS} WHERE c.burst_index = 0"
-ANSWERS = f"SELECT s.monitor_id, r.name, CASE c.status WHEN 200 THEN 'up' WHEN 500 THEN 'down' END FROM {CHECKS}"
-UNSENT = "SELECT id, state FROM deliveries WHERE state IN ('pending', 'dead')"
-SENT = "SELECT d.id FROM deliveries d JOIN channels c ON c.id = d.channel_id WHERE c.name = 'hook' AND d.state = 'delivered'"
+ACKNOWLEDGED_LOG_MESSAGE = "batch acknowledged"
+CHECKS_JOIN_SQL = "checks c JOIN series s ON s.id = c.series JOIN regions r ON r.id = s.region_id"
+# Selects only scheduled checks, because agents don't log confirmation checks.
+SCHEDULED_CHECKS_SQL = f"SELECT s.monitor_id, r.name, c.revision, c.slot FROM {CHECKS_JOIN_SQL} WHERE c.burst_index = 0"
+CHECK_OUTCOMES_SQL = f"SELECT s.monitor_id, r.name, CASE c.status WHEN 200 THEN 'up' WHEN 500 THEN 'down' END FROM {CHECKS_JOIN_SQL}"
+UNSENT_DELIVERIES_SQL = "SELECT id, state FROM deliveries WHERE state IN ('pending', 'dead')"
+SENT_DELIVERIES_SQL = "SELECT d.id FROM deliveries d JOIN channels c ON c.id = d.channel_id WHERE c.name = 'hook' AND d.state = 'delivered'"
 
 
 def log_acknowledgements(agent: Program) -> None:
     agent.configure({"log.level": "info,hyperverge_agent::spool=debug"})
 
 
-def logged(site: Installation, message: str) -> Iterator[tuple[str, Any]]:
-    """The agents' log lines with this message, each with its region."""
-    for region, agent in site.agents.items():
+def agent_log_entries(installation: Installation, message: str) -> Iterator[tuple[str, Any]]:
+    """Yields the region and parsed entry for each agent log line with this message."""
+    for region, agent in installation.agents.items():
         with agent.log.open() as lines:
             yield from (
                 (region, json.loads(line))
@@ -37,8 +37,11 @@ def logged(site: Installation, message: str) -> Iterator[tuple[str, Any]]:
             )
 
 
-def acknowledged(site: Installation) -> Tally:
-    batches = ((region, json.loads(line["slots"])) for region, line in logged(site, ACKNOWLEDGED))
+def acknowledged_results(installation: Installation) -> RowCounts:
+    batches = (
+        (region, json.loads(line["slots"]))
+        for region, line in agent_log_entries(installation, ACKNOWLEDGED_LOG_MESSAGE)
+    )
     return Counter(
         (monitor, region, str(revision), str(slot))
         for region, slots in batches
@@ -46,43 +49,49 @@ def acknowledged(site: Installation) -> Tally:
     )
 
 
-def missed(goal: str, exceptions: Collection[object]) -> Iterator[str]:
-    if exceptions:
-        yield f"{goal}: {len(exceptions)} exceptions, such as {next(iter(exceptions))}"
+def report_violations(goal: str, violations: Collection[object]) -> Iterator[str]:
+    if violations:
+        yield f"{goal}: {len(violations)} exceptions, such as {next(iter(violations))}"
 
 
-def compare_results(site: Installation, monitors: Iterable[Monitor]) -> Iterator[str]:
-    """Yields the goals that are missed. The agents must have sent everything, and stopped."""
-    promised, slots, answers = (
-        acknowledged(site),
-        Counter(rows(site, SLOTS)),
-        Counter(rows(site, ANSWERS)),
+def compare_results(installation: Installation, monitors: Iterable[Monitor]) -> Iterator[str]:
+    """Yields the missed goals. Call this after the agents have sent all results and stopped."""
+    acknowledged = acknowledged_results(installation)
+    slots = Counter(query_rows(installation, SCHEDULED_CHECKS_SQL))
+    stored_outcomes = Counter(query_rows(installation, CHECK_OUTCOMES_SQL))
+    target_outcomes: RowCounts = Counter(
+        (monitor.id, request.region, request.state)
+        for monitor in monitors
+        for request in monitor.log.requests
     )
-    seen: Tally = Counter(
-        (monitor.id, one.region, one.answer) for monitor in monitors for one in monitor.log.requests
-    )
-    print(f"slots: {promised.total()} acknowledged, {slots.total()} stored")
+    print(f"slots: {acknowledged.total()} acknowledged, {slots.total()} stored")
     print(
-        f"with confirmation checks: {seen.total()} seen by the targets, {answers.total()} stored",
+        f"with confirmation checks: {target_outcomes.total()} seen by the targets, {stored_outcomes.total()} stored",
         flush=True,
     )
-    yield from missed(
-        "each agent logs acknowledged results", site.agents.keys() - {slot[1] for slot in promised}
+    yield from report_violations(
+        "each agent logs acknowledged results",
+        installation.agents.keys() - {slot[1] for slot in acknowledged},
     )
-    yield from missed("each acknowledged result is stored", promised - slots)
-    yield from missed(
+    yield from report_violations("each acknowledged result is stored", acknowledged - slots)
+    yield from report_violations(
         "no result is stored twice", [slot for slot, count in slots.items() if count > 1]
     )
-    yield from missed("each answer of a target is stored", list((seen - answers).elements()))
-    yield from missed(
-        "each stored result is an answer of a target", list((answers - seen).elements())
+    yield from report_violations(
+        "each answer of a target is stored", list((target_outcomes - stored_outcomes).elements())
+    )
+    yield from report_violations(
+        "each stored result is an answer of a target",
+        list((stored_outcomes - target_outcomes).elements()),
     )
 
 
-def compare_deliveries(site: Installation) -> Iterator[str]:
-    yield from missed("no notification waits or is a dead letter", rows(site, UNSENT))
-    sent = {delivery for (delivery,) in rows(site, SENT)}
-    yield from missed(
+def compare_deliveries(installation: Installation) -> Iterator[str]:
+    yield from report_violations(
+        "no notification waits or is a dead letter", query_rows(installation, UNSENT_DELIVERIES_SQL)
+    )
+    sent = {delivery for (delivery,) in query_rows(installation, SENT_DELIVERIES_SQL)}
+    yield from report_violations(
         "the receiver has each notification that counts as delivered",
-        sent - set(site.notifications),
+        sent - set(installation.notifications),
     )

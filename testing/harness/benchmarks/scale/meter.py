@@ -1,4 +1,4 @@
-"""Measures the phases of a storm: CPU time, memory, and how long a person waits for answers."""
+"""Measures CPU time, memory and API response times in each phase of a mass outage."""
 
 import time
 from collections import defaultdict
@@ -11,108 +11,129 @@ from harness.clock import sleep
 from harness.installation import Installation
 from harness.programs import ControlPlane
 
-from .database import number
-from .profile import Profile
-from .usage import cpu_seconds, peak_megabytes, seconds_of, written_bytes
+from .database import query_int
+from .profile import TransactionProfile
+from .usage import peak_megabytes, server_cpu_seconds, time_request, written_bytes
 
-READS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
-# The console asks for changes of the board this often.
-ASK_EVERY = 2
-LAG_EVERY = 5
-COMPLETE_THROUGH = "SELECT coalesce(min(complete_through), 0) FROM agents"
+CONSOLE_PATHS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
+# Matches how often the console polls for dashboard updates.
+CONSOLE_POLL_SECONDS = 2
+LAG_SAMPLE_SECONDS = 5
+INGESTED_UNTIL_SQL = "SELECT coalesce(min(complete_through), 0) FROM agents"
 
 
 @dataclass(frozen=True)
-class Phase:
+class PhaseStats:
     seconds: float
     cores: float
-    slowest: float
-    first_page: float
+    slowest_request_seconds: float
+    first_page_seconds: float
     bytes_per_second: float
-    # The longest, in seconds.
-    lag: float
+    # The maximum ingestion lag during the phase.
+    lag_seconds: float
 
 
 @dataclass
-class Meter:
-    site: Installation
-    postgres: str | None
+class PhaseMeter:
+    installation: Installation
+    postgres_url: str | None
     replicas: list[ControlPlane]
     notifications: list[bytes]
-    profile: Profile | None = None
-    board: str = "board"
+    profile: TransactionProfile | None = None
+    dashboard_path: str = "board"
 
-    def megabytes(self) -> list[int]:
-        return [peak_megabytes(one) for one in self.replicas]
+    def peak_megabytes(self) -> list[int]:
+        return [peak_megabytes(replica) for replica in self.replicas]
 
     def cpu_seconds(self) -> list[float]:
-        """Of each replica, and last of PostgreSQL."""
-        own = [one.cpu_seconds() for one in self.replicas]
-        return [*own, cpu_seconds(self.site, self.postgres) - own[0]]
+        """Returns the CPU time of each replica, followed by that of PostgreSQL."""
+        replica_seconds = [replica.cpu_seconds() for replica in self.replicas]
+        return [
+            *replica_seconds,
+            server_cpu_seconds(self.installation, self.postgres_url) - replica_seconds[0],
+        ]
 
-    def lag(self) -> float:
-        """For how many seconds the results of the slowest agent are incomplete."""
-        return time.time() - number(self.site, COMPLETE_THROUGH) / 1000
+    def lag_seconds(self) -> float:
+        """Returns how far ingestion is behind for the slowest agent."""
+        return time.time() - query_int(self.installation, INGESTED_UNTIL_SQL) / 1000
 
-    def follow_board(self) -> None:
-        self.board = f"board?since={self.site.api.call('GET', self.board)['next']}"
+    def poll_dashboard(self) -> None:
+        self.dashboard_path = (
+            f"board?since={self.installation.api.call('GET', self.dashboard_path)['next']}"
+        )
 
-    def ask(self) -> dict[str, float]:
-        call, edit = self.site.api.call, {"labels": {"at": str(int(time.time()))}}
+    def time_console_requests(self) -> dict[str, float]:
+        call = self.installation.api.call
+        edit = {"labels": {"at": str(int(time.time()))}}
         requests: dict[str, Callable[[], object]] = {
             "first page": partial(call, "GET", "board/page?limit=200")
         }
-        requests["whole board" if self.board == "board" else "board"] = self.follow_board
-        requests |= {path.partition("?")[0]: partial(call, "GET", path) for path in READS}
+        requests["whole board" if self.dashboard_path == "board" else "board"] = self.poll_dashboard
+        requests |= {path.partition("?")[0]: partial(call, "GET", path) for path in CONSOLE_PATHS}
         requests["edit"] = partial(call, "PATCH", "monitors/idle", edit)
-        return {name: seconds_of(request) for name, request in requests.items()}
+        return {name: time_request(request) for name, request in requests.items()}
 
-    def phase(
+    def measure_phase(
         self,
         name: str,
         seconds: float,
-        asks: bool = True,
+        simulate_user: bool = True,
         until: Callable[[], bool] = bool,
-        pause: float = 0.5,
-    ) -> Phase:
-        """With `asks`, a person opens the console and stays."""
-        before, began, self.board = self.cpu_seconds(), time.monotonic(), "board"
-        written = written_bytes(self.replicas, self.postgres)
-        waits: dict[str, list[float]] = defaultdict(list)
+        poll_interval: float = 0.5,
+    ) -> PhaseStats:
+        """Measures for `seconds`, or until `until` returns true.
+
+        With `simulate_user`, it also times the requests that an open console would send.
+        """
+        cpu_before = self.cpu_seconds()
+        started = time.monotonic()
+        self.dashboard_path = "board"
+        written_before = written_bytes(self.replicas, self.postgres_url)
+        response_times: dict[str, list[float]] = defaultdict(list)
         lags: list[float] = []
-        while time.monotonic() - began < seconds and not until():
-            if time.monotonic() - began >= LAG_EVERY * len(lags):
-                lags.append(self.lag())
-            for request, waited in (self.ask() if asks else {}).items():
-                waits[request].append(waited)
-            sleep(ASK_EVERY if asks else pause)
-        self.site.require_alive()
-        took = time.monotonic() - began
+        while time.monotonic() - started < seconds and not until():
+            if time.monotonic() - started >= LAG_SAMPLE_SECONDS * len(lags):
+                lags.append(self.lag_seconds())
+            for request, response_time in (
+                self.time_console_requests() if simulate_user else {}
+            ).items():
+                response_times[request].append(response_time)
+            sleep(CONSOLE_POLL_SECONDS if simulate_user else poll_interval)
+
+        self.installation.require_alive()
+        elapsed = time.monotonic() - started
         cores = [
-            (after - one) / max(took, pause)
-            for one, after in zip(before, self.cpu_seconds(), strict=True)
+            (end - start) / max(elapsed, poll_interval)
+            for start, end in zip(cpu_before, self.cpu_seconds(), strict=True)
         ]
-        used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
-        rate = (written_bytes(self.replicas, self.postgres) - written) / max(took, pause)
-        used += f", writes {rate / 1000:.0f} KB/s"
-        lag = max([*lags, self.lag()])
+        usage_summary = f"{sum(cores):.1%} of a core ({' + '.join(f'{used_cores:.1%}' for used_cores in cores)}), {self.peak_megabytes()} MB"
+        write_rate = (written_bytes(self.replicas, self.postgres_url) - written_before) / max(
+            elapsed, poll_interval
+        )
+        usage_summary += f", writes {write_rate / 1000:.0f} KB/s"
+        lag = max([*lags, self.lag_seconds()])
         print(
-            f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, up to {lag:.0f} s behind",
+            f"{name}: {elapsed:.0f} s, {usage_summary}, {len(self.notifications)} notifications, up to {lag:.0f} s behind",
             flush=True,
         )
-        if waits:
+
+        if response_times:
             print(
                 "  median/slowest s:",
-                ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()),
+                ", ".join(
+                    f"{endpoint} {median(times):.2f}/{max(times):.2f}"
+                    for endpoint, times in response_times.items()
+                ),
                 flush=True,
             )
         if self.profile:
             print(self.profile.report(), flush=True)
-        return Phase(
-            took,
+
+        return PhaseStats(
+            elapsed,
             sum(cores),
-            max(map(max, waits.values()), default=0),
-            max(waits["first page"], default=0),
-            rate,
+            max(map(max, response_times.values()), default=0),
+            max(response_times["first page"], default=0),
+            write_rate,
             lag,
         )

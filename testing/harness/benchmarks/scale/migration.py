@@ -1,4 +1,7 @@
-"""Moves an installation with a past to PostgreSQL. The first attempt is killed, and the source changes before the second."""
+"""Migrates an installation and its history from SQLite to PostgreSQL.
+
+The first attempt is killed, and the source database changes before the second attempt.
+"""
 
 import difflib
 import hashlib
@@ -9,50 +12,66 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from harness.alerting import Alerting
-from harness.benchmarks.copies import copy_pasts
-from harness.benchmarks.past import DAY, create_monitors, draw_plan, generate
+from harness.benchmarks.generated_history import (
+    DAY,
+    create_monitors,
+    generate_history,
+    random_history_plan,
+)
+from harness.benchmarks.history_copy import copy_history
 from harness.clock import to_text, wait_for
 from harness.database import query, scratch_database
 from harness.installation import Installation
 from harness.limits import REGIONS, START_DEADLINE
 
-from .answers import answer, paths
-from .large import large_installation
+from .api_snapshot import normalised_response, readable_paths
+from .large_installation import large_installation
 
-# The other monitors get copies of these pasts, which is much faster than generating them.
-GENERATED = 4
-COPY_DEADLINE = 3_600
+# The other monitors get copies of this history, which is much faster than generating it.
+GENERATED_MONITOR_COUNT = 4
+MIGRATION_TIMEOUT_SECONDS = 3_600
 
 
-def expect(site: Installation, arguments: tuple[str, ...], status: int, text: str) -> None:
-    output = site.control_plane.run(*arguments, code=status, seconds=COPY_DEADLINE)
+def assert_command_output(
+    installation: Installation, arguments: tuple[str, ...], status: int, text: str
+) -> None:
+    output = installation.control_plane.run(
+        *arguments, code=status, seconds=MIGRATION_TIMEOUT_SECONDS
+    )
     assert text in output, output
 
 
-def refuse_unusable(site: Installation, url: str) -> None:
+def check_unusable_databases_rejected(installation: Installation, url: str) -> None:
     name = f"{urlsplit(url).path[1:]}_latin"
     query(url, f"CREATE DATABASE {name} ENCODING LATIN1 LOCALE 'C' TEMPLATE template0")
     try:
-        expect(
-            site,
+        assert_command_output(
+            installation,
             ("migrate-to", urlsplit(url)._replace(path=name).geturl()),
             1,
             "uses LATIN1 encoding",
         )
     finally:
         query(url, f"DROP DATABASE {name} WITH (FORCE)")
-    expect(site, ("migrate-to", f"{url}?options=-crole%3Dpg_monitor"), 1, "cannot create tables")
+    assert_command_output(
+        installation,
+        ("migrate-to", f"{url}?options=-crole%3Dpg_monitor"),
+        1,
+        "cannot create tables",
+    )
 
 
-def start_api(site: Installation) -> None:
-    """This role changes nothing by itself."""
-    site.control_plane.start_and_wait("--roles", "api")
+def start_api(installation: Installation) -> None:
+    """Starts only the API role, so that no background task modifies the database."""
+    installation.control_plane.start_and_wait("--roles", "api")
 
 
-def furnish(site: Installation) -> str:
-    """Adds one of each resource. Returns the path at which a job reports."""
-    api = site.api
-    api.create("secrets", {"name": "token", "value": "a-named-secret", "hosts": [site.host]})
+def create_sample_resources(installation: Installation) -> str:
+    """Creates one resource of each kind, and returns the heartbeat monitor's ping path."""
+    api = installation.api
+    api.create(
+        "secrets", {"name": "token", "value": "a-named-secret", "hosts": [installation.host]}
+    )
     api.create("routes", {"name": "all", "channels": ["hook"]})
     api.create(
         "silences",
@@ -62,44 +81,50 @@ def furnish(site: Installation) -> str:
             "ends_at": to_text(time.time() + DAY),
         },
     )
-    job = api.create(
+
+    heartbeat_id = api.create(
         "monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1d"}
     )
     api.create("status-pages", {"name": "shop", "title": "Shop"})
-    ping = str(urlsplit(api.call("GET", f"monitors/{job}/heartbeat")["url"]).path)
-    assert api.accepts(ping)
-    return ping
+
+    ping_path = str(urlsplit(api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"]).path)
+    assert api.accepts(ping_path)
+    return ping_path
 
 
-def kill_a_copy(site: Installation, url: str) -> None:
+def interrupt_migration(installation: Installation, url: str) -> None:
     with subprocess.Popen(
-        site.control_plane.command("migrate-to", url), stderr=subprocess.PIPE, text=True, env={}
-    ) as first:
-        assert any("] monitors:" in line for line in first.stderr or ()), (
+        installation.control_plane.command("migrate-to", url),
+        stderr=subprocess.PIPE,
+        text=True,
+        env={},
+    ) as process:
+        assert any("] monitors:" in line for line in process.stderr or ()), (
             "it ended before the monitors"
         )
-        first.kill()
+        process.kill()
 
 
-def digest(file: Path) -> bytes:
+def file_sha256(file: Path) -> bytes:
     with file.open("rb") as content:
         return hashlib.file_digest(content, "sha256").digest()
 
 
-def go_on(site: Installation, ping: str) -> None:
-    """People, jobs and old agents still work. New agents and series get free numbers."""
+def check_works_after_migration(installation: Installation, ping_path: str) -> None:
+    """Checks that logins, pings and existing agents work, and that new rows get unused IDs."""
 
-    async def healthy(_headers: object, _body: bytes) -> int:
+    async def respond_ok(_headers: object, _body: bytes) -> int:
         return 200
 
-    site.control_plane.start_and_wait()
-    site.api.log_in()
-    assert site.api.accepts(ping)
-    site.agents[REGIONS[0]].start()
-    site.enrol_agent("new").start()
-    target = site.servers.listen(site.host, healthy)
+    installation.control_plane.start_and_wait()
+    installation.api.log_in()
+    assert installation.api.accepts(ping_path)
+    installation.agents[REGIONS[0]].start()
+    installation.enrol_agent("new").start()
+
+    target = installation.servers.listen(installation.host, respond_ok)
     http = {"auth": {"bearer": "{{secret.token}}"}}
-    site.api.create(
+    installation.api.create(
         "monitors",
         {
             "name": "new",
@@ -111,63 +136,81 @@ def go_on(site: Installation, ping: str) -> None:
     )
     wait_for(
         "results",
-        lambda: len({one["region"] for one in site.api.items("monitors/new/results")}) == 2,
+        lambda: (
+            len({result["region"] for result in installation.api.items("monitors/new/results")})
+            == 2
+        ),
         START_DEADLINE,
     )
 
 
-def run(programs: Path, postgres: str, count: int, interval: int, days: int) -> list[str]:
-    """Returns the answers that differ."""
-    with scratch_database(postgres) as url, large_installation(programs, None, REGIONS) as site:
-        plane, file, migrate = (
-            site.control_plane,
-            site.folder / "control-plane.db",
-            ("migrate-to", url),
-        )
-        old, new = {"database.url": f"sqlite://{file}"}, {"database.url": url}
-        # Its channels have secrets, which the copy must keep.
-        Alerting(site)
-        plan = draw_plan(count, REGIONS, days)
-        create_monitors(site, plan, interval)
-        generate(site, replace(plan, monitors=plan.monitors[:GENERATED]))
-        expect(site, migrate, 1, "stop the control plane first")
-        plane.stop(kill=False)
-        refuse_unusable(site, url)
-        today = int(time.time()) // DAY
-        copy_pasts(file, range(today - days, today + 1))
-        kill_a_copy(site, url)
-        plane.configure(new)
-        expect(site, ("serve",), 1, "did not finish")
+def run(
+    bin_dir: Path, postgres_url: str, monitor_count: int, interval: int, days: int
+) -> list[str]:
+    """Returns a description of each API response that the migration changed."""
+    with (
+        scratch_database(postgres_url) as url,
+        large_installation(bin_dir, None, REGIONS) as installation,
+    ):
+        control_plane = installation.control_plane
+        file = installation.folder / "control-plane.db"
+        migrate_arguments = ("migrate-to", url)
+        sqlite_settings = {"database.url": f"sqlite://{file}"}
+        postgres_settings = {"database.url": url}
+        # Creates channels with secrets, which the migration must preserve.
+        Alerting(installation)
 
-        plane.configure(old)
-        start_api(site)
-        ping = furnish(site)
+        plan = random_history_plan(monitor_count, REGIONS, days)
+        create_monitors(installation, plan, interval)
+        generate_history(
+            installation, replace(plan, monitors=plan.monitors[:GENERATED_MONITOR_COUNT])
+        )
+        assert_command_output(installation, migrate_arguments, 1, "stop the control plane first")
+        control_plane.stop(kill=False)
+        check_unusable_databases_rejected(installation, url)
+
+        today = int(time.time()) // DAY
+        copy_history(file, range(today - days, today + 1))
+        interrupt_migration(installation, url)
+        control_plane.configure(postgres_settings)
+        assert_command_output(installation, ("serve",), 1, "did not finish")
+
+        control_plane.configure(sqlite_settings)
+        start_api(installation)
+        ping_path = create_sample_resources(installation)
         before = {
-            path: answer(site.api, path)
-            for path in paths(site.api, time.time() - days * DAY, time.time())
+            path: normalised_response(installation.api, path)
+            for path in readable_paths(installation.api, time.time() - days * DAY, time.time())
         }
-        # The newest rows stay in SQLite's log.
-        plane.stop(kill=True)
-        content, began = digest(file), time.monotonic()
-        expect(site, migrate, 0, "] checks: already copied")
+        # Kill the process so that the latest rows exist only in SQLite's write-ahead log.
+        control_plane.stop(kill=True)
+
+        source_digest = file_sha256(file)
+        started = time.monotonic()
+        assert_command_output(installation, migrate_arguments, 0, "] checks: already copied")
         print(
-            f"{file.stat().st_size / 1e6:.0f} MB: the second run took {time.monotonic() - began:.1f} s",
+            f"{file.stat().st_size / 1e6:.0f} MB: the second run took {time.monotonic() - started:.1f} s",
             flush=True,
         )
-        expect(site, migrate, 0, "already complete")
-        assert digest(file) == content, "the source has changed"
+        assert_command_output(installation, migrate_arguments, 0, "already complete")
+        assert file_sha256(file) == source_digest, "the source has changed"
 
-        plane.configure(new)
-        start_api(site)
-        different = []
+        control_plane.configure(postgres_settings)
+        start_api(installation)
+        differences = []
         for path, text in before.items():
             if lines := list(
-                difflib.unified_diff(text.splitlines(), answer(site.api, path).splitlines(), n=0)
+                difflib.unified_diff(
+                    text.splitlines(), normalised_response(installation.api, path).splitlines(), n=0
+                )
             ):
-                different.append(f"GET {path} is the same: {' '.join(lines[2:20])}")
+                differences.append(f"GET {path} is the same: {' '.join(lines[2:20])}")
+
         print(f"compared {len(before)} answers", flush=True)
-        plane.stop(kill=False)
-        go_on(site, ping)
-        plane.configure(old)
-        expect(site, migrate, 1, "already contains HyperVerge data")
-    return different
+        control_plane.stop(kill=False)
+        check_works_after_migration(installation, ping_path)
+        control_plane.configure(sqlite_settings)
+        assert_command_output(
+            installation, migrate_arguments, 1, "already contains HyperVerge data"
+        )
+    return differences

@@ -1,4 +1,4 @@
-"""Sums up the transactions that the control planes log: by the code that began them, and by statement."""
+"""Aggregates the control planes' transaction logs by call site and by SQL statement."""
 
 import json
 import re
@@ -7,45 +7,43 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-LOG_LEVEL = "info,transactions=trace"
-PRINTED = 24
-SQL_CHARACTERS = 150
-# Many statements begin with the same list of rows.
-LISTED = re.compile(r"WITH listed AS .*?(jsonb?_each\(\$\d+\)\)| AS r\(.*?\)\)) ")
+PROFILE_LOG_LEVEL = "info,transactions=trace"
+MAX_TABLE_ROWS = 24
+MAX_SQL_CHARS = 150
+# Many statements start with this CTE, so strip it before truncating them for display.
+COMMON_CTE_PATTERN = re.compile(r"WITH listed AS .*?(jsonb?_each\(\$\d+\)\)| AS r\(.*?\)\)) ")
 
 
 @dataclass
-class Cost:
-    """`seconds` includes waits for PostgreSQL's locks. `waited` is for a connection, or for SQLite's writer."""
+class QueryCost:
+    """Totals for one call site or statement."""
 
     count: int = 0
     statements: int = 0
     rows: int = 0
+    # Includes time spent waiting for PostgreSQL locks.
     seconds: float = 0
-    longest: float = 0
-    waited: float = 0
+    max_seconds: float = 0
+    # Time spent waiting for a connection, or for SQLite's write lock.
+    wait_seconds: float = 0
 
-    def add(self, statements: int, rows: int, seconds: float, waited: float = 0) -> None:
-        self.count, self.statements, self.rows = (
-            self.count + 1,
-            self.statements + statements,
-            self.rows + rows,
-        )
-        self.seconds, self.longest, self.waited = (
-            self.seconds + seconds,
-            max(self.longest, seconds),
-            self.waited + waited,
-        )
+    def add(self, statements: int, rows: int, seconds: float, wait_seconds: float = 0) -> None:
+        self.count = self.count + 1
+        self.statements = self.statements + statements
+        self.rows = self.rows + rows
+        self.seconds = self.seconds + seconds
+        self.max_seconds = max(self.max_seconds, seconds)
+        self.wait_seconds = self.wait_seconds + wait_seconds
 
 
-def table(title: str, costs: dict[str, Cost]) -> Iterator[str]:
+def format_table(title: str, costs: dict[str, QueryCost]) -> Iterator[str]:
     yield f"  seconds longest waited  count statements     rows  {title}"
-    for name, it in sorted(costs.items(), key=lambda item: -item[1].seconds)[:PRINTED]:
-        yield f"  {it.seconds:7.2f} {it.longest:7.2f} {it.waited:6.2f} {it.count:6} {it.statements:10} {it.rows:8}  {name}"
+    for name, cost in sorted(costs.items(), key=lambda item: -item[1].seconds)[:MAX_TABLE_ROWS]:
+        yield f"  {cost.seconds:7.2f} {cost.max_seconds:7.2f} {cost.wait_seconds:6.2f} {cost.count:6} {cost.statements:10} {cost.rows:8}  {name}"
 
 
 @dataclass
-class Profile:
+class TransactionProfile:
     logs: list[Path]
     offsets: dict[Path, int] = field(default_factory=dict)
 
@@ -61,22 +59,28 @@ class Profile:
                 self.offsets[path] = log.tell()
 
     def report(self) -> str:
-        """About the transactions since the last report."""
-        callers: dict[str, Cost] = defaultdict(Cost)
-        texts: dict[tuple[str, str], Cost] = defaultdict(Cost)
+        """Formats the transactions that were logged since the previous call."""
+        by_caller: dict[str, QueryCost] = defaultdict(QueryCost)
+        by_statement: dict[tuple[str, str], QueryCost] = defaultdict(QueryCost)
         for line in map(json.loads, self.new_lines()):
-            caller, statements = (
-                line["caller"].removeprefix("control-plane/").replace("/src", ""),
-                json.loads(line["statements"]),
-            )
-            rows = sum(one["rows"] for one in statements)
-            callers[f"{caller} {'writes' if line['writes'] else 'reads'}"].add(
+            caller = line["caller"].removeprefix("control-plane/").replace("/src", "")
+            statements = json.loads(line["statements"])
+            rows = sum(statement["rows"] for statement in statements)
+            by_caller[f"{caller} {'writes' if line['writes'] else 'reads'}"].add(
                 len(statements), rows, line["seconds"], line["waited"]
             )
-            for one in statements:
-                texts[caller.partition(".")[0], one["sql"]].add(1, one["rows"], one["seconds"])
-        named = {
-            f"{caller}: {LISTED.sub('', ' '.join(sql.split()))[:SQL_CHARACTERS]}": it
-            for (caller, sql), it in texts.items()
+            for statement in statements:
+                by_statement[caller.partition(".")[0], statement["sql"]].add(
+                    1, statement["rows"], statement["seconds"]
+                )
+
+        by_short_statement = {
+            f"{caller}: {COMMON_CTE_PATTERN.sub('', ' '.join(sql.split()))[:MAX_SQL_CHARS]}": cost
+            for (caller, sql), cost in by_statement.items()
         }
-        return "\n".join([*table("transaction", callers), *table("statement", named)])
+        return "\n".join(
+            [
+                *format_table("transaction", by_caller),
+                *format_table("statement", by_short_statement),
+            ]
+        )

@@ -1,4 +1,4 @@
-"""Three regions at rest. Then half of all monitors fail, then an unrelated one, and then all recover."""
+"""Measures a mass outage: half of all monitors fail, then an unrelated one, and all recover."""
 
 import subprocess
 from collections.abc import Iterator
@@ -10,185 +10,240 @@ from harness.clock import wait_for
 from harness.installation import Installation
 from harness.limits import REGIONS, START_DEADLINE
 
-from .database import number
-from .large import large_installation, start_replicas
-from .meter import Meter
-from .profile import LOG_LEVEL, Profile
+from .database import query_int
+from .large_installation import large_installation, start_replicas
+from .meter import PhaseMeter
+from .profile import PROFILE_LOG_LEVEL, TransactionProfile
 
-HOSTS = 200
-APPLIED_AT_ONCE = 500
-# Late members of a group are notified a minute after the first ones.
-SETTLING = 60
-WARM_UP = 15
-# Some tasks run once a minute.
-MEASURED = 60
-UNKNOWN = "monitors?state=unknown&limit=1"
-DOWN = "SELECT count(*) FROM monitor_states WHERE verdict = 'down'"
-# Later results count as late.
-LONGEST_LAG = 30
+TARGET_HOST_COUNT = 200
+APPLY_BATCH_SIZE = 500
+# Monitors that join an alert group late are notified a minute after the first alert.
+SETTLE_SECONDS = 60
+WARM_UP_SECONDS = 15
+# Long enough to include the background tasks that run once a minute.
+MEASUREMENT_SECONDS = 60
+UNKNOWN_MONITORS_PATH = "monitors?state=unknown&limit=1"
+DOWN_MONITORS_SQL = "SELECT count(*) FROM monitor_states WHERE verdict = 'down'"
+# The control plane treats results with more lag than this as late.
+MAX_LAG_SECONDS = 30
 
 
 @contextmanager
-def targets(site: Installation) -> Iterator[list[str]]:
-    """nginx on many addresses. /NAME/ answers 503 while the installation's folder has the file NAME."""
-    addresses, folder = (
-        [free_address(next(site.target_hosts)) for _ in range(HOSTS + 2)],
-        site.folder,
-    )
+def nginx_targets(installation: Installation) -> Iterator[list[str]]:
+    """Runs nginx, and yields the addresses that it listens on.
+
+    `/NAME/` returns HTTP 503 while a file called NAME exists in the installation's directory.
+    """
+    addresses = [
+        free_address(next(installation.target_hosts)) for _ in range(TARGET_HOST_COUNT + 2)
+    ]
+    directory = installation.folder
     listen = "".join(f"listen {address} backlog=4096;" for address in addresses)
-    paths = "".join(
-        f"{kind}_temp_path {folder}/nginx;"
+    temp_paths = "".join(
+        f"{kind}_temp_path {directory}/nginx;"
         for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     )
-    (folder / "nginx.conf").write_text(f"""
-        daemon off; master_process off; pid {folder}/nginx.pid; events {{ worker_connections 8192; }}
-        http {{ access_log off; {paths} server {{ {listen}
-            location ~ ^/([a-z]+)/ {{ if (-f {folder}/$1) {{ return 503; }} return 200 ok; }} }} }}""")
-    with subprocess.Popen(["nginx", "-e", "stderr", "-c", folder / "nginx.conf"]) as nginx:
+    (directory / "nginx.conf").write_text(f"""
+        daemon off; master_process off; pid {directory}/nginx.pid; events {{ worker_connections 8192; }}
+        http {{ access_log off; {temp_paths} server {{ {listen}
+            location ~ ^/([a-z]+)/ {{ if (-f {directory}/$1) {{ return 503; }} return 200 ok; }} }} }}""")
+
+    with subprocess.Popen(["nginx", "-e", "stderr", "-c", directory / "nginx.conf"]) as nginx:
         try:
-            wait_for("nginx", (folder / "nginx.pid").exists, START_DEADLINE)
+            wait_for("nginx", (directory / "nginx.pid").exists, START_DEADLINE)
             yield addresses
         finally:
             nginx.terminate()
 
 
-def furnish(site: Installation, addresses: list[str], count: int, interval: int) -> list[bytes]:
-    """Creates the monitors, and starts the agents. Returns the list to which notifications are added."""
+def start_workload(
+    installation: Installation, addresses: list[str], count: int, interval: int
+) -> list[bytes]:
+    """Creates monitors and starts the agents. Returns a list that collects the webhook bodies."""
     notifications: list[bytes] = []
 
-    async def receive(_headers: object, body: bytes) -> int:
+    async def receive_webhook(_headers: object, body: bytes) -> int:
         notifications.append(body)
         return 200
 
-    for channel in site.api.items("channels"):
-        site.api.call("PATCH", f"channels/{channel['id']}", {"default": False})
-    url = f"http://{site.servers.listen(next(site.target_hosts), receive)}/"
+    for channel in installation.api.items("channels"):
+        installation.api.call("PATCH", f"channels/{channel['id']}", {"default": False})
+    url = f"http://{installation.servers.listen(next(installation.target_hosts), receive_webhook)}/"
     for name in ("storm", "own"):
-        site.api.create(
+        installation.api.create(
             "channels",
             {"name": name, "kind": "webhook", "config": {"url": url}, "default": name == "storm"},
         )
+
     unrelated = {
         "name": "unrelated",
-        "target": f"http://{addresses[HOSTS]}/unrelated/",
+        "target": f"http://{addresses[TARGET_HOST_COUNT]}/unrelated/",
         "interval": "5s",
         "notify": ["own"],
     }
-    site.api.create("monitors", unrelated)
-    beside = {
+    installation.api.create("monitors", unrelated)
+
+    same_channel_monitor = {
         "name": "beside",
-        "target": f"http://{addresses[HOSTS + 1]}/unrelated/",
+        "target": f"http://{addresses[TARGET_HOST_COUNT + 1]}/unrelated/",
         "interval": "5s",
     }
-    site.api.create("monitors", beside)
-    site.api.create(
-        "monitors", {"name": "idle", "target": f"http://{addresses[HOSTS]}/idle/", "enabled": False}
+    installation.api.create("monitors", same_channel_monitor)
+    installation.api.create(
+        "monitors",
+        {
+            "name": "idle",
+            "target": f"http://{addresses[TARGET_HOST_COUNT]}/idle/",
+            "enabled": False,
+        },
     )
-    for first in range(0, count, APPLIED_AT_ONCE):
+
+    for offset in range(0, count, APPLY_BATCH_SIZE):
         halves = (
-            (n, "odd" if n % 2 else "even")
-            for n in range(first, min(first + APPLIED_AT_ONCE, count))
+            (index, "odd" if index % 2 else "even")
+            for index in range(offset, min(offset + APPLY_BATCH_SIZE, count))
         )
-        shared = {"kind": "Monitor", "interval": f"{interval}s"}
-        some = [
-            shared | {"name": f"{half}-{n}", "target": f"http://{addresses[n % HOSTS]}/{half}/{n}"}
-            for n, half in halves
+        common_fields = {"kind": "Monitor", "interval": f"{interval}s"}
+        batch = [
+            common_fields
+            | {
+                "name": f"{half}-{index}",
+                "target": f"http://{addresses[index % TARGET_HOST_COUNT]}/{half}/{index}",
+            }
+            for index, half in halves
         ]
-        assert site.api.call("POST", "apply", {"source": "storm", "resources": some})["applied"]
-    for agent in site.agents.values():
+        assert installation.api.call("POST", "apply", {"source": "storm", "resources": batch})[
+            "applied"
+        ]
+
+    for agent in installation.agents.values():
         agent.start()
     return notifications
 
 
-def is_at_rest(site: Installation) -> bool:
-    """Whether the work is done that only new monitors cause."""
-    return not number(
-        site,
+def is_steady_state(installation: Installation) -> bool:
+    """Returns whether the initial background work for new monitors has finished."""
+    return not query_int(
+        installation,
         "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands WHERE visit_at = 0)",
     )
 
 
 def run(
-    programs: Path, postgres: str | None, count: int, interval: int, planes: int, is_profiled: bool
+    bin_dir: Path,
+    postgres_url: str | None,
+    monitor_count: int,
+    interval: int,
+    replica_count: int,
+    is_profiled: bool,
 ) -> list[str]:
-    """Returns the goals that it missed."""
-    with large_installation(programs, postgres, REGIONS) as site, targets(site) as addresses:
-        running = start_replicas(site, planes, {"log.level": LOG_LEVEL} if is_profiled else {})
-        api, notifications = site.api, furnish(site, addresses, count, interval)
-        meter = Meter(
-            site,
-            postgres,
-            running,
+    """Runs the benchmark, and returns a description of each missed goal."""
+    with (
+        large_installation(bin_dir, postgres_url, REGIONS) as installation,
+        nginx_targets(installation) as addresses,
+    ):
+        replicas = start_replicas(
+            installation, replica_count, {"log.level": PROFILE_LOG_LEVEL} if is_profiled else {}
+        )
+        api = installation.api
+        notifications = start_workload(installation, addresses, monitor_count, interval)
+        meter = PhaseMeter(
+            installation,
+            postgres_url,
+            replicas,
             notifications,
-            Profile([one.log for one in running]) if is_profiled else None,
+            TransactionProfile([replica.log for replica in replicas]) if is_profiled else None,
         )
 
-        def is_named(name: str) -> bool:
-            return any(f'"{name}'.encode() in one for one in notifications)
+        def was_notified(name: str) -> bool:
+            return any(f'"{name}'.encode() in notification for notification in notifications)
 
-        def is_over() -> bool:
+        def all_incidents_resolved() -> bool:
             return not api.call("GET", "incidents?state=unresolved&limit=1")["items"]
 
         def has_caught_up() -> bool:
-            return meter.lag() < LONGEST_LAG and is_over() and not api.call("GET", UNKNOWN)["items"]
+            return (
+                meter.lag_seconds() < MAX_LAG_SECONDS
+                and all_incidents_resolved()
+                and not api.call("GET", UNKNOWN_MONITORS_PATH)["items"]
+            )
 
-        meter.phase(
+        meter.measure_phase(
             "start",
             10 * interval,
-            asks=False,
-            until=lambda: not api.call("GET", UNKNOWN)["items"],
-            pause=5,
+            simulate_user=False,
+            until=lambda: not api.call("GET", UNKNOWN_MONITORS_PATH)["items"],
+            poll_interval=5,
         )
-        meter.phase("all regions begin", WARM_UP, asks=False)
-        meter.phase(
+        meter.measure_phase("all regions begin", WARM_UP_SECONDS, simulate_user=False)
+        meter.measure_phase(
             "first records",
             max(START_DEADLINE, 2 * interval),
-            asks=False,
-            until=lambda: is_at_rest(site),
-            pause=2,
+            simulate_user=False,
+            until=lambda: is_steady_state(installation),
+            poll_interval=2,
         )
-        rest = meter.phase("rest", MEASURED, asks=False)
-        (site.folder / "odd").touch()
-        begins = meter.phase("outage begins", interval + 15)
-        (site.folder / "unrelated").touch()
-        own = meter.phase("unrelated alert", 100, asks=False, until=lambda: is_named("unrelated"))
-        beside = meter.phase(
-            "and on the storm's channel", 100, asks=False, until=lambda: is_named("beside")
+
+        steady_state = meter.measure_phase("rest", MEASUREMENT_SECONDS, simulate_user=False)
+        (installation.folder / "odd").touch()
+        onset = meter.measure_phase("outage begins", interval + 15)
+        (installation.folder / "unrelated").touch()
+
+        unrelated_alert = meter.measure_phase(
+            "unrelated alert", 100, simulate_user=False, until=lambda: was_notified("unrelated")
         )
-        settles = meter.phase("outage settles", SETTLING + interval - own.seconds - beside.seconds)
-        lasts = meter.phase("outage lasts", MEASURED, asks=False)
-        down = number(site, DOWN)
+        same_channel_alert = meter.measure_phase(
+            "and on the storm's channel",
+            100,
+            simulate_user=False,
+            until=lambda: was_notified("beside"),
+        )
+        settling = meter.measure_phase(
+            "outage settles",
+            SETTLE_SECONDS + interval - unrelated_alert.seconds - same_channel_alert.seconds,
+        )
+        sustained = meter.measure_phase("outage lasts", MEASUREMENT_SECONDS, simulate_user=False)
+        down_count = query_int(installation, DOWN_MONITORS_SQL)
         for name in ("odd", "unrelated"):
-            (site.folder / name).unlink()
-        ends = meter.phase("recovery", 3 * interval + 30, until=is_over)
-        is_resolved = is_over()
-        meter.phase("catching up", 10 * interval, asks=False, until=has_caught_up, pause=5)
-        megabytes = 300 if count <= 10_000 else 1_024
+            (installation.folder / name).unlink()
+
+        recovery = meter.measure_phase("recovery", 3 * interval + 30, until=all_incidents_resolved)
+        is_resolved = all_incidents_resolved()
+        meter.measure_phase(
+            "catching up", 10 * interval, simulate_user=False, until=has_caught_up, poll_interval=5
+        )
+        max_megabytes = 300 if monitor_count <= 10_000 else 1_024
         goals = {
-            f"each failing monitor is down, not {down}": down == count // 2 + 2,
-            "no notification names a healthy monitor": not is_named("even-"),
+            f"each failing monitor is down, not {down_count}": down_count == monitor_count // 2 + 2,
+            "no notification names a healthy monitor": not was_notified("even-"),
             "everything resolves": is_resolved,
             "the control plane catches up": has_caught_up(),
-            "unrelated outages are notified within 30 s": own.seconds + beside.seconds < 30,
-            f"memory stays under {megabytes} MB": max(meter.megabytes()) < megabytes,
+            "unrelated outages are notified within 30 s": unrelated_alert.seconds
+            + same_channel_alert.seconds
+            < 30,
+            f"memory stays under {max_megabytes} MB": max(meter.peak_megabytes()) < max_megabytes,
             "results are at most 60 s behind": max(
-                it.lag for it in (begins, own, settles, lasts, ends)
+                phase.lag_seconds
+                for phase in (onset, unrelated_alert, settling, sustained, recovery)
             )
             <= 60,
             "the board's first page comes within 1 s": max(
-                it.first_page for it in (begins, settles, ends)
+                phase.first_page_seconds for phase in (onset, settling, recovery)
             )
             < 1,
         }
-        if count <= 10_000:
+
+        if monitor_count <= 10_000:
             goals |= {
-                "every answer comes within 0.5 s": max(it.slowest for it in (begins, settles, ends))
+                "every answer comes within 0.5 s": max(
+                    phase.slowest_request_seconds for phase in (onset, settling, recovery)
+                )
                 < 0.5,
-                "the beginning of an outage costs at most 3 times the CPU of rest": begins.cores
-                <= 3 * rest.cores,
-                "a lasting outage costs at most 1.5 times the CPU of rest": lasts.cores
-                <= 1.5 * rest.cores,
-                "a check at rest writes at most 600 bytes": rest.bytes_per_second
-                <= 600 * len(REGIONS) * count / interval,
+                "the beginning of an outage costs at most 3 times the CPU of rest": onset.cores
+                <= 3 * steady_state.cores,
+                "a lasting outage costs at most 1.5 times the CPU of rest": sustained.cores
+                <= 1.5 * steady_state.cores,
+                "a check at rest writes at most 600 bytes": steady_state.bytes_per_second
+                <= 600 * len(REGIONS) * monitor_count / interval,
             }
-    return [goal for goal, holds in goals.items() if not holds]
+    return [goal for goal, is_met in goals.items() if not is_met]

@@ -1,4 +1,4 @@
-"""The time of requests, and the memory and CPU time of an installation."""
+"""Measures request times, and an installation's memory, CPU and disk usage."""
 
 import os
 import time
@@ -12,50 +12,54 @@ from harness.installation import Installation
 from harness.programs import Program
 
 
-def seconds_of(request: Callable[[], object]) -> float:
-    """A request that fails takes for ever."""
-    began = time.monotonic()
+def time_request(request: Callable[[], object]) -> float:
+    """Returns the request's duration in seconds, or infinity if it fails."""
+    started = time.monotonic()
     try:
         request()
     except (OSError, Broken) as error:
         print(f"a request failed: {str(error)[-200:]}", flush=True)
         return float("inf")
-    return time.monotonic() - began
+    return time.monotonic() - started
 
 
-def peak_megabytes(program: Program) -> int:
-    status = Path(f"/proc/{program.pid}/status").read_text()
+def peak_megabytes(process: Program) -> int:
+    status = Path(f"/proc/{process.pid}/status").read_text()
     return int(status.partition("VmHWM:")[2].split()[0]) // 1024
 
 
-def stat(pid: str) -> list[str]:
+def read_proc_stat(pid: str) -> list[str]:
+    """Returns the fields of /proc/PID/stat that follow the command name."""
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
 
 
-def postgres_processes(postgres: str | None) -> Iterator[str]:
-    """The ids of all processes of a PostgreSQL on this host."""
-    if postgres is not None:
-        server = stat(
-            query(postgres, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+def postgres_pids(postgres_url: str | None) -> Iterator[str]:
+    """Yields the PIDs of a local PostgreSQL server and its child processes."""
+    if postgres_url is not None:
+        postmaster_pid = read_proc_stat(
+            query(
+                postgres_url, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+            )
         )[1]
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with suppress(OSError):
-                yield from [pid] if server in (pid, stat(pid)[1]) else []
+                if postmaster_pid in (pid, read_proc_stat(pid)[1]):
+                    yield pid
 
 
-def cpu_seconds(site: Installation, postgres: str | None) -> float:
-    """Of the control plane, and of all processes of PostgreSQL, also those that have ended."""
+def server_cpu_seconds(installation: Installation, postgres_url: str | None) -> float:
+    """Returns the CPU time of the control plane and PostgreSQL, including exited backends."""
     ticks = 0
-    for pid in postgres_processes(postgres):
+    for pid in postgres_pids(postgres_url):
         with suppress(OSError):
-            ticks += sum(map(int, stat(pid)[11:15]))
-    return site.control_plane.cpu_seconds() + ticks / os.sysconf("SC_CLK_TCK")
+            ticks += sum(map(int, read_proc_stat(pid)[11:15]))
+    return installation.control_plane.cpu_seconds() + ticks / os.sysconf("SC_CLK_TCK")
 
 
-def written_bytes(programs: Iterable[Program], postgres: str | None) -> int:
-    """What the programs and PostgreSQL have written to the disk, their logs included."""
+def written_bytes(processes: Iterable[Program], postgres_url: str | None) -> int:
+    """Returns the bytes that the processes and PostgreSQL have written to disk, including logs."""
     written = 0
-    for pid in [*(str(one.pid) for one in programs), *postgres_processes(postgres)]:
+    for pid in [*(str(process.pid) for process in processes), *postgres_pids(postgres_url)]:
         with suppress(OSError):
             written += int(
                 Path(f"/proc/{pid}/io").read_text().partition("write_bytes:")[2].split()[0]

@@ -1,5 +1,5 @@
-"""Small applications of real frameworks. They run in the campaign's own Python environment.
+"""Small applications built with real frameworks, which run in the campaign's own virtualenv.
 
-The linter's environment lacks these frameworks, so each file turns off the checks of mypy that need their types.
-`RELEASE=2` adds an operation, removes one, renames an id and changes a schema.
+The frameworks aren't installed for linting, so each file disables the mypy checks that need them.
+`RELEASE=2` adds an operation, removes another, renames an operation ID and changes a schema.
 """

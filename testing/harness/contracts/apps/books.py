@@ -1,4 +1,4 @@
-"""A GraphQL server of Strawberry."""
+"""A Strawberry GraphQL server."""
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 
 import strawberry

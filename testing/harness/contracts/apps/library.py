@@ -7,7 +7,7 @@ import sys
 import django
 from django.conf import settings
 
-IS_FIRST = os.environ["RELEASE"] == "1"
+IS_FIRST_RELEASE = os.environ["RELEASE"] == "1"
 AUTHENTICATION = [
     f"rest_framework.authentication.{kind}Authentication" for kind in ("Session", "Basic", "Token")
 ]
@@ -39,8 +39,8 @@ settings.configure(
 django.setup()
 
 
-def routes() -> list[object]:
-    """Django loads models only after its set-up."""
+def build_url_patterns() -> list[object]:
+    """Builds the URL patterns. Imports are local, because models need `django.setup()` first."""
     from django.contrib.auth.models import Group, Permission, User
     from django.contrib.contenttypes.models import ContentType
     from django.urls import include, path
@@ -67,7 +67,7 @@ def routes() -> list[object]:
         class Meta:
             model = Group
             fields = ("id", "name", "permissions")
-            depth = 0 if IS_FIRST else 1
+            depth = 0 if IS_FIRST_RELEASE else 1
 
     class PermissionSerializer(serializers.ModelSerializer):
         class Meta:
@@ -80,24 +80,28 @@ def routes() -> list[object]:
             fields = "__all__"
 
     @extend_schema_view(
-        list=extend_schema(operation_id="users_list" if IS_FIRST else "members_list")
+        list=extend_schema(operation_id="users_list" if IS_FIRST_RELEASE else "members_list")
     )
     class Users(viewsets.ModelViewSet):
-        queryset, serializer_class = User.objects.order_by("id"), UserSerializer
+        queryset = User.objects.order_by("id")
+        serializer_class = UserSerializer
 
     class Groups(viewsets.ModelViewSet):
-        queryset, serializer_class = Group.objects.order_by("id"), GroupSerializer
+        queryset = Group.objects.order_by("id")
+        serializer_class = GroupSerializer
 
     class Permissions(viewsets.ReadOnlyModelViewSet):
-        queryset, serializer_class = Permission.objects.order_by("id"), PermissionSerializer
+        queryset = Permission.objects.order_by("id")
+        serializer_class = PermissionSerializer
 
     class Types(viewsets.ReadOnlyModelViewSet):
-        queryset, serializer_class = ContentType.objects.order_by("id"), TypeSerializer
+        queryset = ContentType.objects.order_by("id")
+        serializer_class = TypeSerializer
 
     router = routers.DefaultRouter()
     router.register("users", Users)
     router.register("groups", Groups)
-    router.register(*(("permissions", Permissions) if IS_FIRST else ("types", Types)))
+    router.register(*(("permissions", Permissions) if IS_FIRST_RELEASE else ("types", Types)))
     return [path("api/", include(router.urls)), path("api/schema/", SpectacularAPIView.as_view())]
 
 
@@ -110,12 +114,12 @@ def serve() -> None:
     if not User.objects.exists():
         readers = Group.objects.create(name="readers")
         readers.permissions.add(1)
-        # Django's user may have an empty address.
+        # Django allows an empty email address, so the imported schema check must accept one.
         for name, email in (("ada", "ada@example.com"), ("ben", ""), ("cleo", "")):
             User.objects.create_user(name, email).groups.add(readers)
         Token.objects.create(user_id=1, key=os.environ["TOKEN"])
     call_command("runserver", sys.argv[1], use_reloader=False)
 
 
-urlpatterns = routes()
+urlpatterns = build_url_patterns()
 serve()

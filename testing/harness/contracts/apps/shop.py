@@ -12,8 +12,8 @@ from fastapi.responses import PlainTextResponse
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 from pydantic import BaseModel, Field, HttpUrl
 
-IS_FIRST = os.environ["RELEASE"] == "1"
-CUSTOMER = UUID("3f2b8c1e-5d4a-4e6f-9a7b-1c2d3e4f5a6b")
+IS_FIRST_RELEASE = os.environ["RELEASE"] == "1"
+CUSTOMER_ID = UUID("3f2b8c1e-5d4a-4e6f-9a7b-1c2d3e4f5a6b")
 logouts: list[datetime] = []
 
 
@@ -38,7 +38,7 @@ class Order(BaseModel):
 
 
 class Customer(BaseModel):
-    id: UUID = CUSTOMER
+    id: UUID = CUSTOMER_ID
     name: str = "Zoë"
     homepage: HttpUrl | None = HttpUrl("https://example.com/zoe")
 
@@ -57,20 +57,22 @@ class StockByStore(BaseModel):
     count: dict[str, int]
 
 
-def signed_in(credentials: Annotated[HTTPAuthorizationCredentials, Depends(HTTPBearer())]) -> None:
+def require_token(
+    credentials: Annotated[HTTPAuthorizationCredentials, Depends(HTTPBearer())],
+) -> None:
     if credentials.credentials != os.environ["TOKEN"] or logouts:
         raise HTTPException(401)
 
 
 app = FastAPI(title="Shop")
-private = APIRouter(dependencies=[Depends(signed_in)])
+private_router = APIRouter(dependencies=[Depends(require_token)])
 
 
-def order(number: int) -> Order:
+def build_order(number: int) -> Order:
     payment = Card(expires=date(2040, 1, 31)) if number % 2 else Invoice(due_in=timedelta(days=14))
     return Order(
         id=number,
-        customer=CUSTOMER,
+        customer=CUSTOMER_ID,
         created=datetime.now(UTC),
         total=Decimal("19.90"),
         payment=payment,
@@ -87,7 +89,7 @@ def version() -> str:
     return "1.4.2"
 
 
-@app.get("/products", operation_id="list_products" if IS_FIRST else "browse_products")
+@app.get("/products", operation_id="list_products" if IS_FIRST_RELEASE else "browse_products")
 def products(limit: Annotated[int, Query(ge=1, le=100)] = 20) -> list[Product]:
     return [Product(sku="tea", price=4, tags={"green"})][:limit]
 
@@ -104,14 +106,16 @@ def search(words: Annotated[str, Query(min_length=2, examples=["green tea"])]) -
     return [Product(sku="tea", price=4.5)] if words == "green tea" else []
 
 
-@app.get("/stock", operation_id="get_stock", response_model=Stock if IS_FIRST else StockByStore)
+@app.get(
+    "/stock", operation_id="get_stock", response_model=Stock if IS_FIRST_RELEASE else StockByStore
+)
 def stock() -> object:
-    return {"count": 3 if IS_FIRST else {"north": 3}}
+    return {"count": 3 if IS_FIRST_RELEASE else {"north": 3}}
 
 
 @app.get(
-    "/offers" if IS_FIRST else "/coupons",
-    operation_id="list_offers" if IS_FIRST else "list_coupons",
+    "/offers" if IS_FIRST_RELEASE else "/coupons",
+    operation_id="list_offers" if IS_FIRST_RELEASE else "list_coupons",
 )
 def offers() -> list[str]:
     return ["spring"]
@@ -122,32 +126,32 @@ def catalog() -> None:
     raise HTTPException(410)
 
 
-@private.get("/orders")
+@private_router.get("/orders")
 def orders() -> list[Order]:
-    return [order(1), order(2)]
+    return [build_order(1), build_order(2)]
 
 
-@private.get("/orders/{number}", operation_id="get_order")
+@private_router.get("/orders/{number}", operation_id="get_order")
 def one_order(number: Annotated[int, Path(examples=[7])]) -> Order:
-    return order(number)
+    return build_order(number)
 
 
-@private.get("/customers/{key}")
-def customer(key: Annotated[UUID, Path(examples=[str(CUSTOMER)])]) -> Customer:
-    if key != CUSTOMER:
+@private_router.get("/customers/{key}")
+def customer(key: Annotated[UUID, Path(examples=[str(CUSTOMER_ID)])]) -> Customer:
+    if key != CUSTOMER_ID:
         raise HTTPException(404)
     return Customer()
 
 
-@private.get("/invoices/{number}", operation_id="get_invoice")
+@private_router.get("/invoices/{number}", operation_id="get_invoice")
 def invoice(number: Annotated[int, Path(examples=[999])]) -> Invoice:
-    """The example does not exist, as in many documents."""
+    """Returns HTTP 404 for the documented example, as many real APIs do."""
     raise HTTPException(404, f"there is no invoice {number}")
 
 
-@private.get("/logout")
+@private_router.get("/logout")
 def logout() -> None:
     logouts.append(datetime.now(UTC))
 
 
-app.include_router(private)
+app.include_router(private_router)

@@ -1,37 +1,37 @@
-"""Compares what each place says about a monitor with the truth.
+"""Compares everything that the product reports about a monitor with the ground truth.
 
-To add a check, write a function that yields a sentence for each problem, and add it to `CHECKS`.
-The round asks again until no check has a problem, or until its deadline.
+To add a check, write a function that yields a message for each problem, and add it to `CHECKS`. A
+round repeats the checks until they all pass or its deadline expires.
 """
 
 from collections.abc import Callable, Iterator, Mapping
 
 from harness.answers import Answers
 
-from ..truth import Truth
+from ..truth import GroundTruth
 from . import history, incidents, notifications, reports, status_page
 
-Check = Callable[[Truth, Answers], Iterator[str]]
+Check = Callable[[GroundTruth, Answers], Iterator[str]]
 
 CHECKS: Mapping[str, Check] = {
-    "history": history.times_are_true,
-    "invented state": history.no_state_is_invented,
-    "page uptime": status_page.uptime_equals_history,
-    "page state": status_page.state_is_true,
-    "page without evidence": status_page.part_is_up_only_after_a_good_check,
-    "incident": incidents.each_outage_has_its_incident,
-    "invented incident": incidents.no_incident_is_invented,
-    "same figure": incidents.length_equals_history,
-    "notification": notifications.each_outage_is_notified_once,
-    "invented notification": notifications.no_notification_is_invented,
-    "all-clear": notifications.all_clear_follows_a_good_check,
-    "report": reports.times_are_true,
-    "reported outage": reports.outages_are_true,
-    "objective": reports.bad_time_is_true,
-    "objective without evidence": reports.objective_is_met_only_while_checked,
-    "mailed report": reports.mail_invents_nothing,
+    "history": history.check_state_durations,
+    "invented state": history.check_no_spurious_state,
+    "page uptime": status_page.check_uptime_matches_history,
+    "page state": status_page.check_current_state,
+    "page without evidence": status_page.check_up_requires_passing_check,
+    "incident": incidents.check_one_incident_per_outage,
+    "invented incident": incidents.check_no_spurious_incident,
+    "same figure": incidents.check_duration_matches_history,
+    "notification": notifications.check_each_outage_notified_once,
+    "invented notification": notifications.check_no_spurious_notification,
+    "all-clear": notifications.check_no_premature_recovery,
+    "report": reports.check_state_durations,
+    "reported outage": reports.check_listed_outages,
+    "objective": reports.check_slo_downtime,
+    "objective without evidence": reports.check_paused_slo_not_met,
+    "mailed report": reports.check_emailed_report,
 }
 
 
-def problems(truth: Truth, answers: Answers) -> list[tuple[str, str]]:
+def find_problems(truth: GroundTruth, answers: Answers) -> list[tuple[str, str]]:
     return [(name, problem) for name, check in CHECKS.items() for problem in check(truth, answers)]

@@ -1,44 +1,65 @@
-"""Checks the alerts that PagerDuty, Opsgenie and Alertmanager hold for the monitor's team."""
+"""Checks the alerts that the monitor's team received in PagerDuty, Opsgenie and Alertmanager."""
 
 from collections.abc import Iterator, Sequence
 from math import inf
 
-from harness.alerting import ALERTMANAGER_POLL, SERVICES, Alert
+from harness.alerting import ALERTMANAGER_POLL_INTERVAL, SERVICES, Alert
 from harness.answers import Answers
 
-from ..truth import DELIVERY, Truth
-from .incidents import incidents_of
+from ..truth import DELIVERY_DELAY, GroundTruth
+from .incidents import matching_incidents
 from .notifications import OPENED, RESOLVED
 
 
-def problems(truth: Truth, answers: Answers, alerts: Sequence[Alert]) -> Iterator[str]:
-    """`alerts` are those of the monitor's team. Whether a notification was due, the webhook's checks decide."""
+def find_problems(truth: GroundTruth, answers: Answers, alerts: Sequence[Alert]) -> Iterator[str]:
+    """Checks the team's alerts against the webhook notifications, which are verified separately."""
     for outage in truth.outages:
-        for incident in incidents_of(outage, answers):
-            own = [
-                one
-                for one in answers.notifications
-                if one.incident == incident.id and not one.group
+        for incident in matching_incidents(outage, answers):
+            ungrouped = [
+                notification
+                for notification in answers.notifications
+                if notification.incident == incident.id and not notification.group
             ]
-            opened_at = min((one.arrived_at for one in own if one.type == OPENED), default=inf)
-            ended_at = min((one.arrived_at for one in own if one.type == RESOLVED), default=inf)
-            # A shorter alert may end before it is delivered or seen.
-            if opened_at == inf or ended_at - opened_at < DELIVERY + 2 * ALERTMANAGER_POLL:
+            opened_at = min(
+                (
+                    notification.arrived_at
+                    for notification in ungrouped
+                    if notification.type == OPENED
+                ),
+                default=inf,
+            )
+            ended_at = min(
+                (
+                    notification.arrived_at
+                    for notification in ungrouped
+                    if notification.type == RESOLVED
+                ),
+                default=inf,
+            )
+
+            # Skip brief alerts, which may resolve before they are delivered or polled.
+            if (
+                opened_at == inf
+                or ended_at - opened_at < DELIVERY_DELAY + 2 * ALERTMANAGER_POLL_INTERVAL
+            ):
                 continue
             for service in SERVICES:
-                held = [
-                    one for one in alerts if (one.service, one.incident) == (service, incident.id)
+                service_alerts = [
+                    alert
+                    for alert in alerts
+                    if (alert.service, alert.incident) == (service, incident.id)
                 ]
                 if not any(
-                    one.is_critical and one.closed_at > outage.span.end - truth.tolerance
-                    for one in held
+                    alert.is_critical and alert.closed_at > outage.span.end - truth.tolerance
+                    for alert in service_alerts
                 ):
                     yield f"{service} held no critical alert for the outage from {outage.span.text(truth.span.start)}"
-    over = {
-        one.id
-        for one in answers.incidents
-        if one.is_resolved and one.group not in answers.open_groups
+
+    resolved_ids = {
+        incident.id
+        for incident in answers.incidents
+        if incident.is_resolved and incident.group not in answers.open_groups
     }
     for alert in alerts:
-        if alert.incident in over and alert.closed_at == inf:
+        if alert.incident in resolved_ids and alert.closed_at == inf:
             yield f"{alert.service} still holds an alert for the resolved incident {alert.incident}"

@@ -1,4 +1,4 @@
-"""Runs `hyperverge discover` against an installation with one agent, and a target that notes its checks."""
+"""Runs `hyperverge discover` against an installation with one agent and a recording target."""
 
 import argparse
 import subprocess
@@ -14,11 +14,11 @@ from harness.installation import Installation, new_installation
 from harness.limits import SETTLE_DEADLINE, STOP_DEADLINE
 
 
-class Discoverer:
+class DiscoveryRunner:
     def __init__(self, installation: Installation) -> None:
         self.installation = installation
-        self.first_checks: dict[str, float] = {}
-        self.address = installation.servers.listen("127.0.0.1", self.answer)
+        self.first_check_times: dict[str, float] = {}
+        self.address = installation.servers.listen("127.0.0.1", self.handle_check)
         self.log = installation.folder / "discover.log"
         token = installation.api.call(
             "POST", "api-tokens", {"name": "discovery", "role": "editor"}
@@ -29,8 +29,8 @@ class Discoverer:
         }
         self.command = [str(installation.programs / "hyperverge"), "discover"]
 
-    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
-        self.first_checks.setdefault(headers[PATH], time.time())
+    async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
+        self.first_check_times.setdefault(headers[PATH], time.time())
         return 200
 
     def url(self, path: str) -> str:
@@ -38,14 +38,14 @@ class Discoverer:
 
     def run(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
         command = [*self.command, *arguments]
-        done = subprocess.run(
+        result = subprocess.run(
             command, env=self.environment, capture_output=True, text=True, check=False
         )
-        print(done.stderr, end="")
-        return done
+        print(result.stderr, end="")
+        return result
 
     @contextmanager
-    def watching(self, *arguments: str) -> Iterator[None]:
+    def watch_in_background(self, *arguments: str) -> Iterator[None]:
         with self.log.open("wb") as log:
             process = subprocess.Popen(
                 [*self.command, *arguments, "--watch"], env=self.environment, stdout=log, stderr=log
@@ -60,19 +60,23 @@ class Discoverer:
 
     def monitors(self, source: str) -> list[Any]:
         return [
-            one
-            for one in self.installation.api.items("monitors")
-            if one.get("source") == f"discovery:{source}"
+            monitor
+            for monitor in self.installation.api.items("monitors")
+            if monitor.get("source") == f"discovery:{source}"
         ]
 
-    def states(self, source: str) -> dict[str, bool]:
-        """Whether the monitor of each target is enabled."""
+    def enabled_by_target(self, source: str) -> dict[str, bool]:
+        """Maps each discovered target to whether its monitor is enabled."""
         return {monitor["target"]: monitor["enabled"] for monitor in self.monitors(source)}
 
     def wait_for_states(self, source: str, states: Mapping[str, bool]) -> None:
-        wait_for(f"the monitors {states}", lambda: self.states(source) == states, SETTLE_DEADLINE)
+        wait_for(
+            f"the monitors {states}",
+            lambda: self.enabled_by_target(source) == states,
+            SETTLE_DEADLINE,
+        )
 
-    def wait_for_line(self, text: str, count: int = 1) -> None:
+    def wait_for_output(self, text: str, count: int = 1) -> None:
         wait_for(
             f"`{text}` in the output",
             lambda: self.log.read_text().count(text) >= count,
@@ -80,14 +84,16 @@ class Discoverer:
         )
 
     def wait_for_check(self, path: str) -> float:
-        wait_for(f"a check of {path}", lambda: path in self.first_checks, SETTLE_DEADLINE)
-        return self.first_checks[path]
+        wait_for(f"a check of {path}", lambda: path in self.first_check_times, SETTLE_DEADLINE)
+        return self.first_check_times[path]
 
 
-def run_with_installation(play: Callable[[Discoverer], None], description: str | None) -> None:
+def run_with_installation(
+    run_scenario: Callable[[DiscoveryRunner], None], description: str | None
+) -> None:
     parser = argparse.ArgumentParser(description=description)
-    parser.add_argument("programs", type=Path, help="the folder with the three programs")
-    programs: Path = parser.parse_args().programs
-    with new_installation(programs) as installation:
+    parser.add_argument("programs", type=Path, help="the directory that contains the binaries")
+    bin_dir: Path = parser.parse_args().programs
+    with new_installation(bin_dir) as installation:
         installation.connect_agent("east")
-        play(Discoverer(installation))
+        run_scenario(DiscoveryRunner(installation))

@@ -1,4 +1,4 @@
-"""The command line of HyperVerge, and what the parts of the campaign share."""
+"""A wrapper for the HyperVerge CLI, and the test environment that all parts use."""
 
 import json
 import os
@@ -13,70 +13,76 @@ from harness.clock import Broken, wait_for
 from harness.installation import Installation, new_installation
 from harness.limits import START_DEADLINE
 
-COMMAND_DEADLINE = 300.0
-GATE_FAILED = 8
+COMMAND_TIMEOUT_SECONDS = 300.0
+TEST_FAILED_EXIT_CODE = 8
 
 
 @dataclass(frozen=True)
-class Result:
+class CheckResult:
     verdict: str
     message: str
 
 
 @dataclass
-class Command:
-    programs: Path
-    folder: Path
+class Cli:
+    bin_dir: Path
+    directory: Path
     variables: dict[str, str] = field(default_factory=dict)
 
     def run(
         self, *arguments: str | Path, codes: Sequence[int] = (0,)
     ) -> subprocess.CompletedProcess[str]:
-        done = subprocess.run(
-            [self.programs / "hyperverge", *arguments],
-            cwd=self.folder,
-            env={"HOME": str(self.folder), "PATH": os.environ["PATH"], **self.variables},
+        result = subprocess.run(
+            [self.bin_dir / "hyperverge", *arguments],
+            cwd=self.directory,
+            env={"HOME": str(self.directory), "PATH": os.environ["PATH"], **self.variables},
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            timeout=COMMAND_DEADLINE,
+            timeout=COMMAND_TIMEOUT_SECONDS,
             check=False,
         )
-        if done.returncode not in codes:
-            words = " ".join(map(str, arguments))
-            raise Broken(
-                f"`hyperverge {words}` exits with {done.returncode}:\n{done.stdout}{done.stderr}"
-            )
-        return done
 
-    def test(self, *arguments: str | Path) -> dict[str, Result]:
-        """The results of the gate, by the name of the monitor."""
+        if result.returncode not in codes:
+            command_line = " ".join(map(str, arguments))
+            raise Broken(
+                f"`hyperverge {command_line}` exits with {result.returncode}:\n{result.stdout}{result.stderr}"
+            )
+        return result
+
+    def test(self, *arguments: str | Path) -> dict[str, CheckResult]:
+        """Runs `hyperverge test`, and returns the results by monitor name."""
         results = {}
         for item in json.loads(
-            self.run("test", "--json", *arguments, codes=(0, GATE_FAILED)).stdout
+            self.run("test", "--json", *arguments, codes=(0, TEST_FAILED_EXIT_CODE)).stdout
         )["items"]:
             if check := item.get("check"):
-                results[item["name"]] = Result(
-                    check["verdict"], " ".join(it.get("message") or "" for it in check["items"])
+                results[item["name"]] = CheckResult(
+                    check["verdict"],
+                    " ".join(
+                        region_result.get("message") or "" for region_result in check["items"]
+                    ),
                 )
             else:
-                results[item["name"]] = Result(
+                results[item["name"]] = CheckResult(
                     "refused" if item.get("errors") else "skipped", json.dumps(item)
                 )
         return results
 
 
 @dataclass
-class Site:
-    """An installation with one agent, and a command line that is signed in to it."""
+class Environment:
+    """An installation with one agent, and a CLI that is logged in to it."""
 
     installation: Installation
-    command: Command
-    # The folder with `venv`, `newman` and `gitea`.
+    cli: Cli
+    # The directory that contains `venv`, `newman` and `gitea`.
     tools: Path
 
-    def start(self, arguments: Sequence[str], address: str, variables: Mapping[str, str]) -> str:
-        """Starts the Python of the frameworks, and waits until it listens at `address`."""
+    def start_python_server(
+        self, arguments: Sequence[str], address: str, variables: Mapping[str, str]
+    ) -> str:
+        """Runs Python from the frameworks' virtualenv, and waits until it listens on `address`."""
         settings = (f"{name}={value}" for name, value in variables.items())
         log = f"server-{split(address)[1]}.log"
         process = self.installation.spawn(
@@ -87,6 +93,7 @@ class Site:
             lambda: listens(address) or process.poll() is not None,
             START_DEADLINE,
         )
+
         if process.poll() is not None:
             raise Broken(f"a server has ended:\n{(self.installation.folder / log).read_text()}")
         return address
@@ -94,7 +101,7 @@ class Site:
     def free_address(self) -> str:
         return free_address(next(self.installation.target_hosts))
 
-    def uvicorn(self, app: str, variables: Mapping[str, str]) -> str:
+    def start_uvicorn(self, app: str, variables: Mapping[str, str]) -> str:
         host, port = split(address := self.free_address())
         arguments = [
             "-m",
@@ -105,17 +112,17 @@ class Site:
             "--port",
             str(port),
         ]
-        return self.start(arguments, address, variables)
+        return self.start_python_server(arguments, address, variables)
 
 
 @contextmanager
-def new_site(programs: Path, tools: Path) -> Iterator[Site]:
-    with new_installation(programs) as installation:
+def new_environment(bin_dir: Path, tools: Path) -> Iterator[Environment]:
+    with new_installation(bin_dir) as installation:
         installation.connect_agent("east")
         session = {
             "HYPERVERGE_URL": f"http://{installation.address}",
             "HYPERVERGE_TOKEN": installation.api.token,
         }
-        yield Site(
-            installation, Command(installation.programs, installation.folder, session), tools
+        yield Environment(
+            installation, Cli(installation.programs, installation.folder, session), tools
         )

@@ -1,4 +1,4 @@
-"""Acts on an installation during one round, and writes each action to the log of that round."""
+"""Stops, starts and changes an installation during a round, and logs each action."""
 
 import time
 from collections.abc import Iterator
@@ -10,18 +10,16 @@ from harness.limits import REGIONS, START_DEADLINE
 from harness.programs import Config
 from harness.spans import Span
 
-from .log import InstallationLog, Note
+from .log import InstallationLog, LogEntry
 from .pace import Pace
 
 
-class Stage:
+class InstallationController:
     def __init__(self, installation: Installation, pace: Pace) -> None:
-        """Returns to one agent in each of the usual regions, and starts a new log."""
-        self.installation, self.api, self.agents = (
-            installation,
-            installation.api,
-            installation.agents,
-        )
+        """Resets the installation to one agent per default region, and starts a new log."""
+        self.installation = installation
+        self.api = installation.api
+        self.agents = installation.agents
         self.pace = pace
         for region in sorted(self.agents.keys() - set(REGIONS)):
             installation.revoke(self.agents[region])
@@ -29,9 +27,9 @@ class Stage:
         installation.connect_agents(sorted(set(REGIONS) - self.agents.keys()))
         self.log = InstallationLog()
 
-    def note(self, start: float, text: str) -> Span:
+    def log_action(self, start: float, text: str) -> Span:
         span = Span(start, time.time())
-        self.log.notes.append(Note(span, text))
+        self.log.entries.append(LogEntry(span, text))
         return span
 
     @contextmanager
@@ -40,12 +38,12 @@ class Stage:
             start = time.time()
             with self.installation.control_plane_absent(kill):
                 yield
-            self.log.absences.append(
-                self.note(start, f"the control plane is {'killed' if kill else 'stopped'}")
+            self.log.downtimes.append(
+                self.log_action(start, f"the control plane is {'killed' if kill else 'stopped'}")
             )
 
     @contextmanager
-    def agents_absent(self, regions: tuple[str, ...], kill: bool) -> Iterator[None]:
+    def agents_stopped(self, regions: tuple[str, ...], kill: bool) -> Iterator[None]:
         start = time.time()
         for region in regions:
             self.agents[region].stop(kill)
@@ -53,52 +51,66 @@ class Stage:
         yield
         for region in regions:
             self.agents[region].start()
-        self.note(start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}")
+        self.log_action(
+            start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}"
+        )
 
     def add_agent(self, region: str, settings: Config) -> None:
         start = time.time()
         self.installation.enrol_agent(region, settings).start()
-        self.note(start, f"an agent is added in {region}, with the settings {settings}")
+        self.log_action(start, f"an agent is added in {region}, with the settings {settings}")
 
     def replace_agent(self, region: str, transport: str, drains: bool) -> None:
-        """No check is missed, so the truth does not change."""
-        start, old, installation = time.time(), self.agents[region], self.installation
+        """Starts the new agent before stopping the old one, so that no check is missed."""
+        start = time.time()
+        old_agent = self.agents[region]
+        installation = self.installation
         self.add_agent(region, {"link.transport": transport})
+
         try:
             wait_for("the new agent to connect", installation.agents_are_online, START_DEADLINE)
             if drains:
-                self.api.call("POST", f"agents/{old.id}/drain")
+                self.api.call("POST", f"agents/{old_agent.id}/drain")
                 wait_for(
-                    "the draining", lambda: not installation.shown(old)["monitors"], START_DEADLINE
+                    "the draining",
+                    lambda: not installation.shown(old_agent)["monitors"],
+                    START_DEADLINE,
                 )
         finally:
-            old.stop(kill=False)
-        installation.revoke(old)
-        self.note(
+            old_agent.stop(kill=False)
+
+        installation.revoke(old_agent)
+        self.log_action(
             start,
             f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}",
         )
 
     def rotate_keys(self, region: str) -> None:
-        """Replaces each key of the control plane but that of our session, and the key of one agent."""
-        start, kinds = time.time(), ("link", "assignment", "wrapping")
+        """Rotates one agent's key, and every control plane key except the session key."""
+        start = time.time()
+        kinds = ("link", "assignment", "wrapping")
         for kind in kinds:
             self.installation.control_plane.run("keys", "rotate", kind)
+
         self.agents[region].run("rotate-key")
 
-        def all_have_learned() -> bool:
+        def agents_have_new_keys() -> bool:
             return not any(
                 agent["old_keys"] for agent in self.api.items("agents", state="enrolled")
             )
 
-        wait_for("the agents to learn the keys", all_have_learned, START_DEADLINE)
+        wait_for("the agents to learn the keys", agents_have_new_keys, START_DEADLINE)
         for kind in kinds:
             self.installation.control_plane.run("keys", "retire", kind)
-        self.note(start, f"the keys of the control plane and of the agent of {region} are replaced")
+        self.log_action(
+            start, f"the keys of the control plane and of the agent of {region} are replaced"
+        )
 
     def revoke(self, region: str) -> None:
         start = time.time()
         self.installation.revoke(self.agents[region])
-        self.log.revocations[region] = call = self.note(start, f"the agent of {region} is revoked")
+        self.log.revocations[region] = call = self.log_action(
+            start, f"the agent of {region} is revoked"
+        )
         self.log.agent_stops.append((region, call))
         self.agents.pop(region).stop(kill=True)
