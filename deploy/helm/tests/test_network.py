@@ -42,7 +42,8 @@ class Network(unittest.TestCase):
 
     def test_http_route_has_no_backend_for_metrics(self):
         objects = render(
-            "controlPlane: { publicUrl: 'https://a.example', httpRoute: { enabled: true, parentRefs: [{ name: a }] } }"
+            "controlPlane: { publicUrl: 'https://a.example', httpRoute: { enabled: true, "
+            "parentRefs: [{ name: a }] } }"
         )
         route = objects["HTTPRoute/hv-control-plane"]["spec"]
         backends = {
@@ -55,10 +56,9 @@ class Network(unittest.TestCase):
 
     def test_env_replaces_the_listen_address(self):
         objects = render("controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '[::]:4000' } }")
+        variables = env_vars(containers(objects["StatefulSet/hv-control-plane"])[0])
         self.assertEqual(
-            env_vars(containers(objects["StatefulSet/hv-control-plane"])[0])[
-                "HYPERVERGE_SERVER__LISTEN"
-            ],
+            variables["HYPERVERGE_SERVER__LISTEN"],
             "[::]:4000",
         )
 
@@ -92,7 +92,8 @@ class Network(unittest.TestCase):
         for metrics, hidden in (("false", {"/metrics": "hv-nowhere"}), ("true", {})):
             objects = render(
                 AGENT_VALUES
-                + f"controlPlane: {{ ingress: {{ enabled: true, host: a.example, metrics: {metrics} }} }}"
+                + f"controlPlane: {{ ingress: {{ enabled: true, host: a.example, metrics: "
+                f"{metrics} }} }}"
             )
             paths = objects["Ingress/hv-control-plane"]["spec"]["rules"][0]["http"]["paths"]
             self.assertEqual({path["pathType"] for path in paths}, {"Prefix"})
@@ -135,7 +136,8 @@ class Network(unittest.TestCase):
     def test_restricted_egress_still_allows_dns_and_the_agent_link(self):
         egress = f"egress: [{{ to: {ip_block(1)} }}]"
         objects = render(
-            f"networkPolicy: {{ dnsTo: {ip_block(2)}, controlPlane: {{ {egress} }}, agents: {{ {egress} }} }}"
+            f"networkPolicy: {{ dnsTo: {ip_block(2)}, controlPlane: {{ {egress} }}, agents: "
+            f"{{ {egress} }} }}"
         )
         common = {"TCP all": {1}, "UDP 53": {2}, "TCP 53": {2}}
         self.assertEqual(allowed_peers(objects, "control-plane", "egress"), common)

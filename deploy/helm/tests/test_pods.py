@@ -9,7 +9,10 @@ US_AGENT = "Deployment/hv-agent-us"
 
 
 def render_with_agents(values="", eu="", us=""):
-    agents = f"eu: {{ tokenSecret: eu, {eu} }}, us: {{ tokenSecret: us, ephemeral: true, replicas: 3, {us} }}"
+    agents = (
+        f"eu: {{ tokenSecret: eu, {eu} }}, us: {{ tokenSecret: us, ephemeral: true, replicas: 3, "
+        f"{us} }}"
+    )
     return render(f"{values}\nagents: {{ {agents} }}")
 
 
@@ -110,15 +113,17 @@ class Pods(unittest.TestCase):
     def test_replicas_prefer_different_nodes(self):
         objects = render_with_agents()
         for name in (CONTROL_PLANE, US_AGENT):
-            (rule,) = pod_spec(objects[name])["affinity"]["podAntiAffinity"][
-                "preferredDuringSchedulingIgnoredDuringExecution"
-            ]
+            anti_affinity = pod_spec(objects[name])["affinity"]["podAntiAffinity"]
+            (rule,) = anti_affinity["preferredDuringSchedulingIgnoredDuringExecution"]
             self.assertEqual(
                 rule["podAffinityTerm"]["labelSelector"], objects[name]["spec"]["selector"]
             )
 
     def test_anti_affinity_is_required_removed_or_replaced(self):
-        custom_affinity = "controlPlane: { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [] } } }"
+        custom_affinity = (
+            "controlPlane: { affinity: { podAntiAffinity: "
+            "{ requiredDuringSchedulingIgnoredDuringExecution: [] } } }"
+        )
         objects = render_with_agents(
             custom_affinity, eu="antiAffinity: none", us="antiAffinity: required"
         )
@@ -126,9 +131,8 @@ class Pods(unittest.TestCase):
         self.assertEqual(
             list(pod_spec(objects[CONTROL_PLANE])["affinity"]["podAntiAffinity"].values()), [[]]
         )
-        (term,) = pod_spec(objects[US_AGENT])["affinity"]["podAntiAffinity"][
-            "requiredDuringSchedulingIgnoredDuringExecution"
-        ]
+        anti_affinity = pod_spec(objects[US_AGENT])["affinity"]["podAntiAffinity"]
+        (term,) = anti_affinity["requiredDuringSchedulingIgnoredDuringExecution"]
         self.assertEqual(term["topologyKey"], "kubernetes.io/hostname")
         self.assertEqual(
             objects[US_AGENT]["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], 1

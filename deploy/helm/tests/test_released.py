@@ -15,11 +15,23 @@ AGENT_VALUES = "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelect
 RELEASED_VALUES = (
     "",
     AGENT_VALUES,
-    "agents: []\ncontrolPlane: { env: [], link: { annotations: [] } }\nnetworkPolicy: { enabled: 'true' }",
+    (
+        "agents: []\ncontrolPlane: { env: [], link: { annotations: [] } }\n"
+        "networkPolicy: { enabled: 'true' }"
+    ),
     "agents:\nglobal: { region: eu }\nenabled: true\nx-anchors: [a]",
-    "image: { tag: 123, registry: null, pullSecrets: [pull] }\nagents: { '1': { tokenSecret: a, allow: 10.0.0.0/8 } }",
-    "controlPlane: { replicas: '1', trustedProxies: 10.0.0.0/8, resources: null, env: { A: 2097152, B: true, C: c } }",
-    "controlPlane: { replicas: 0, env: null, storage: { size: 1Gi, className: fast } }\nnetworkPolicy: { enabled: false }",
+    (
+        "image: { tag: 123, registry: null, pullSecrets: [pull] }\n"
+        "agents: { '1': { tokenSecret: a, allow: 10.0.0.0/8 } }"
+    ),
+    (
+        "controlPlane: { replicas: '1', trustedProxies: 10.0.0.0/8, resources: null, env: { A: "
+        "2097152, B: true, C: c } }"
+    ),
+    (
+        "controlPlane: { replicas: 0, env: null, storage: { size: 1Gi, className: fast } }\n"
+        "networkPolicy: { enabled: false }"
+    ),
     """
 controlPlane:
   publicUrl: https://a.example.com

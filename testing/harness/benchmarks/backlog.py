@@ -62,9 +62,9 @@ class CanaryMonitor:
             "timeout": "1s",
         }
         self.id = installation.api.create("monitors", monitor)
-        threading.Thread(target=self.accept, daemon=True).start()
+        threading.Thread(target=self.accept_forever, daemon=True).start()
 
-    def accept(self) -> None:
+    def accept_forever(self) -> None:
         """Drains the accept queue, which would otherwise exhaust the host's TCP memory."""
         with suppress(OSError):
             while True:
@@ -128,7 +128,8 @@ def measure(installation: Installation, monitor_count: int, interval: int) -> bo
         stored_result_count(installation) - results_before
     )
     print(
-        f"at rest: {cpu_per_result * 1e6:.0f} µs of processor time for a result, an alert after {baseline_delay:.1f} s",
+        f"at rest: {cpu_per_result * 1e6:.0f} µs of processor time for a result, "
+        f"an alert after {baseline_delay:.1f} s",
         flush=True,
     )
 
@@ -151,7 +152,8 @@ def measure(installation: Installation, monitor_count: int, interval: int) -> bo
     ):
         delays.append(canaries.pop().measure_alert_delay())
         print(
-            f"an alert after {delays[-1]:.1f} s, at {stored_result_count(installation):.0f} stored results",
+            f"an alert after {delays[-1]:.1f} s, "
+            f"at {stored_result_count(installation):.0f} stored results",
             flush=True,
         )
 
@@ -162,7 +164,8 @@ def measure(installation: Installation, monitor_count: int, interval: int) -> bo
     )
     delays += [canaries.pop().measure_alert_delay() for _ in range(min(3, len(canaries)))]
     print(
-        f"{len(delays)} alerts; the slowest came {max(delays) - baseline_delay:.1f} s later than at rest"
+        f"{len(delays)} alerts; the slowest came "
+        f"{max(delays) - baseline_delay:.1f} s later than at rest"
     )
     return max(delays) - baseline_delay <= MAX_EXTRA_DELAY_SECONDS
 

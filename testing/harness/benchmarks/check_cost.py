@@ -170,7 +170,8 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
     for variant, cost in costs.items():
         ratio = cost / costs["plain"]
         print(
-            f"{variant}: {checks[variant]} checks of {cost * 1e6:.0f} µs, {ratio:.2f} times (goal: {MAX_CPU_RATIOS[variant]})"
+            f"{variant}: {checks[variant]} checks of {cost * 1e6:.0f} µs, "
+            f"{ratio:.2f} times (goal: {MAX_CPU_RATIOS[variant]})"
         )
     return all(costs[variant] <= goal * costs["plain"] for variant, goal in MAX_CPU_RATIOS.items())
 

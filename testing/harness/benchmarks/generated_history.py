@@ -67,7 +67,7 @@ ChecksBySeries = dict[tuple[str, str], list[GeneratedCheck]]
 
 
 def random_history_plan(monitor_count: int, regions: tuple[str, ...], days: int) -> HistoryPlan:
-    """Returns a reproducible plan in which 1 in 50 monitors has an outage, and another a slowdown."""
+    """Returns a fixed plan in which 2% of monitors have an outage, and 2% have a slowdown."""
     rng = Random(48)
     plan = HistoryPlan(f"{days}d")
     for number in range(monitor_count):

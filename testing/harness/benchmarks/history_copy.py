@@ -32,7 +32,8 @@ def copy_history(file: Path, packed_days: Iterable[int]) -> None:
         database.execute("CREATE TEMP TABLE pairs (original, other)")
         database.executemany("INSERT INTO pairs VALUES (?, ?)", pairs)
         database.execute(
-            "UPDATE monitor_revisions SET created_at = (SELECT MIN(created_at) FROM monitor_revisions)"
+            "UPDATE monitor_revisions SET created_at = (SELECT MIN(created_at) "
+            "FROM monitor_revisions)"
         )
 
         days = ", ".join(map(str, packed_days))
@@ -40,7 +41,8 @@ def copy_history(file: Path, packed_days: Iterable[int]) -> None:
         extra_clauses = {"segments": f"WHERE day IN ({days})", "checks": "ORDER BY due_us"}
         for table in "verdicts", "series", "summaries", "segments", "checks":
             database.execute(
-                f"CREATE TEMP TABLE first_{table} AS SELECT * FROM {table} {extra_clauses.get(table, '')}"
+                f"CREATE TEMP TABLE first_{table} AS SELECT * "
+                f"FROM {table} {extra_clauses.get(table, '')}"
             )
 
         copy_rows(

@@ -120,7 +120,8 @@ def main() -> int:
         )
         growth_factors.append(large_seconds / small_seconds)
         print(
-            f"{kind}: {small_seconds:.2f} s and {large_seconds:.2f} s, {large_seconds / small_seconds:.1f} times",
+            f"{kind}: {small_seconds:.2f} s and {large_seconds:.2f} s, "
+            f"{large_seconds / small_seconds:.1f} times",
             flush=True,
         )
     import_longest_list(cli)

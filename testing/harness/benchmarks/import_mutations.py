@@ -21,15 +21,26 @@ MAX_TEXT_CHARS = 200_000
 SEED_URL_LISTS = [
     (
         "ID,Type,Status,Friendly Name,URL/IP,Keyword Type,Keyword Value,Port,Interval\n"
-        '1,Keyword,Up,"A, b",https://a.example/?q=1,exists,Error,,5\n2,Port,Paused,c,2001:db8::1,,,25,60\n3,Heartbeat,Up,d,,,,,\n'
+        '1,Keyword,Up,"A, b",https://a.example/?q=1,exists,Error,,5\n'
+        "2,Port,Paused,c,2001:db8::1,,,25,60\n3,Heartbeat,Up,d,,,,,\n"
     ),
-    "type,name,url,interval,expectedValue,jsonPath,matchMethod\nhttp,a,http://a.example,60000,^b,c[0].d,regex\nping,e,nas,15000,,,\n",
     (
-        "sep=;\nOur sites\nHost;Port;Path;Interval (min);timeout_ms;Expected status;Method;Headers;Active;Tags;Proxy\n"
+        "type,name,url,interval,expectedValue,jsonPath,matchMethod\n"
+        "http,a,http://a.example,60000,^b,c[0].d,regex\nping,e,nas,15000,,,\n"
+    ),
+    (
+        "sep=;\nOur sites\nHost;Port;Path;Interval (min);timeout_ms;Expected "
+        "status;Method;Headers;Active;Tags;Proxy\n"
         "a.example;8.080;/up;1,5;8 000;200 OK, 3xx;HEAD;A: b;yes;c=d|e;\n"
     ),
-    "# Ours\nshop=https://u:p@a.example/x?a=1\n- [Blog](https://b.example)\ntcp://c.example:25 Mail\nd.example\n",
-    '{"monitors": [{"friendly_name": "a", "url": "a.example", "type": 2, "keyword_type": 1, "keyword_value": "b", "tags": ["c"]}]}',
+    (
+        "# Ours\nshop=https://u:p@a.example/x?a=1\n- [Blog](https://b.example)\n"
+        "tcp://c.example:25 Mail\nd.example\n"
+    ),
+    (
+        '{"monitors": [{"friendly_name": "a", "url": "a.example", "type": 2, "keyword_type": 1, '
+        '"keyword_value": "b", "tags": ["c"]}]}'
+    ),
 ]
 SEED_TEST_SCRIPT = """const body = pm.response.json(), {id} = body; // A comment.
 if (pm.response.code === 200 && body.token) { pm.environment.set("token", `Bearer ${body.token}`) } else { pm.expect.fail() }
@@ -78,9 +89,8 @@ def mutate_text(rng: random.Random, text: str) -> str:
                 text[rng.randint(0, len(text)) :][:20],
             ]
         )
-        text = (text[:start] + piece * rng.choice([1, 1, 1, 1, 2, 40, 3000]) + text[end:])[
-            :MAX_TEXT_CHARS
-        ]
+        repetitions = rng.choice([1, 1, 1, 1, 2, 40, 3000])
+        text = (text[:start] + piece * repetitions + text[end:])[:MAX_TEXT_CHARS]
     return text
 
 

@@ -96,40 +96,38 @@ def measure(
             "OTEL_TRACES_SAMPLER": "parentbased_traceidratio",
             "OTEL_TRACES_SAMPLER_ARG": str(sample_ratio),
         }
-        export = sampler | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url}
-        order = [
-            MeasuredInstallation(stack, bin_dir, export if exports else {})
-            for exports in (is_traced_first, not is_traced_first)
+        export_variables = sampler | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url}
+        start_order = [
+            MeasuredInstallation(stack, bin_dir, export_variables if is_traced else {})
+            for is_traced in (is_traced_first, not is_traced_first)
         ]
-        plain, traced = order[::-1] if is_traced_first else order
+        untraced, traced = start_order[::-1] if is_traced_first else start_order
 
-        for side in order:
-            side.apply_monitors(monitors, trace=side is traced)
+        for measured in start_order:
+            measured.apply_monitors(monitors, trace=measured is traced)
         wait_for(
             "a check of every monitor",
-            lambda: len(plain.requested_paths) == len(traced.requested_paths) == monitors,
+            lambda: len(untraced.requested_paths) == len(traced.requested_paths) == monitors,
             START_DEADLINE,
         )
         sleep(WARM_UP_SECONDS)
 
-        before = (plain.usage(), traced.usage())
+        before = (untraced.usage(), traced.usage())
         end = time.time() + seconds
         while time.time() < end:
-            for side in order:
-                side.api.call("GET", "monitors/m-0")
-            order = order[::-1]
+            for measured in start_order:
+                measured.api.call("GET", "monitors/m-0")
+            start_order = start_order[::-1]
             sleep(1 / REQUESTS_PER_SECOND)
 
-        usages = plain.usage().since(before[0]), traced.usage().since(before[1])
+        usages = untraced.usage().since(before[0]), traced.usage().since(before[1])
         exported = sum(span.name == "check" for span in collector.spans)
         print(f"{exported} of {traced.traced_requests} checks were exported")
-        assert not plain.traced_requests and exported > sample_ratio * usages[1].checks / 2, (
+        assert not untraced.traced_requests and exported > sample_ratio * usages[1].checks / 2, (
             "the sides do not differ as they should"
         )
-        assert (
-            min(usage.checks for usage in usages)
-            >= 0.9 * monitors * seconds / CHECK_INTERVAL_SECONDS
-        ), f"checks are missing: {usages}"
+        min_checks = 0.9 * monitors * seconds / CHECK_INTERVAL_SECONDS
+        assert min(usage.checks for usage in usages) >= min_checks, f"checks are missing: {usages}"
         return usages
 
 
@@ -158,17 +156,19 @@ def main() -> int:
     def report_overhead(*processes: str) -> float:
         # Both installations run the same schedule, so total CPU times are directly comparable.
         times = [
-            [sum(getattr(side, process) for process in processes) for side in run] for run in runs
+            [sum(getattr(measured, process) for process in processes) for measured in run]
+            for run in runs
         ]
-        factor = geometric_mean(traced / plain for plain, traced in times)
+        factor = geometric_mean(traced / untraced for untraced, traced in times)
         details = "; ".join(
-            f"{plain:.3f} s without, {traced:.3f} s with" for plain, traced in times
+            f"{untraced:.3f} s without, {traced:.3f} s with" for untraced, traced in times
         )
         print(f"{' + '.join(processes)}: {factor - 1:+.1%} ({details})")
         return factor
 
     print(
-        f"Stored checks: {[int(side.checks) for run in runs for side in run]}. Goal: at most {MAX_CPU_RATIO - 1:+.0%}"
+        f"Stored checks: {[int(measured.checks) for run in runs for measured in run]}. Goal: "
+        f"at most {MAX_CPU_RATIO - 1:+.0%}"
     )
     report_overhead("control_plane")
     report_overhead("agent")

@@ -1,4 +1,4 @@
-"""Generates each client with the command in the guide, runs the guide's example, and then runs the round trips."""
+"""Generates each client as the guide describes, then runs its example and the round-trip tests."""
 
 import argparse
 import json
@@ -109,18 +109,19 @@ def check_go(workspace: Workspace) -> None:
     run_command(workspace.directory / "go-client", "go", "build", ".", env=env)
 
 
-CHECKS: dict[str, Callable[[Workspace], None]] = {
+CHECKS_BY_LANGUAGE: dict[str, Callable[[Workspace], None]] = {
     "python": check_python,
     "typescript": check_typescript,
     "go": check_go,
 }
 
 
-def check(language: str, binaries: Path, directory: Path) -> None:
+def check_language(language: str, binaries: Path, directory: Path) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     with closing(Installation(binaries, directory, {})) as installation:
-        # The first start creates the keys. After that, only the API runs, so no background task changes a resource.
+        # The first start creates the keys. After that, only the API runs, so no background task
+        # changes a resource.
         installation.control_plane.start_and_wait()
         installation.control_plane.shut_down()
         installation.control_plane.start_and_wait("--roles", "api")
@@ -133,7 +134,7 @@ def check(language: str, binaries: Path, directory: Path) -> None:
             "HYPERVERGE_URL": f"http://{installation.address}",
             "HYPERVERGE_TOKEN": installation.api.token,
         }
-        CHECKS[language](Workspace(directory, installation, document, env))
+        CHECKS_BY_LANGUAGE[language](Workspace(directory, installation, document, env))
 
 
 def main() -> int:
@@ -142,14 +143,14 @@ def main() -> int:
     parser.add_argument(
         "output", type=Path, help="the directory for the generated clients and the logs"
     )
-    parser.add_argument("languages", nargs="+", choices=CHECKS)
+    parser.add_argument("languages", nargs="+", choices=CHECKS_BY_LANGUAGE)
 
     arguments = parser.parse_args()
 
     status = 0
     for language in arguments.languages:
         try:
-            check(language, arguments.binaries, arguments.output.resolve() / language)
+            check_language(language, arguments.binaries, arguments.output.resolve() / language)
             print(f"{language}: passed")
         except Broken as error:
             print(f"{language}: FAILED\n{error}")

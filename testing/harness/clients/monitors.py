@@ -239,7 +239,8 @@ MONITORS = [
     ),
 ]
 
-# Additional patches, by monitor name. A client that sends defaults would reset the neighbouring fields.
+# Additional patches, by monitor name. A client that sends defaults would reset the neighbouring
+# fields.
 NESTED_PATCHES: dict[str, list[Json]] = {
     "http": [
         {"http": {"redirects": 3}},

@@ -27,9 +27,8 @@ class PythonClient:
         method = getattr(api, f"{call.operation}_with_http_info")
         arguments: list[object] = [call.id] if call.id else []
         if call.body is not None:
-            annotation = list(inspect.signature(method).parameters.values())[
-                len(arguments)
-            ].annotation
+            parameters = list(inspect.signature(method).parameters.values())
+            annotation = parameters[len(arguments)].annotation
             model = getattr(annotation, "__origin__", annotation)
             # `model_validate` is equivalent to nested constructor calls.
             arguments.append(
@@ -43,7 +42,10 @@ class PythonClient:
         return response.status_code, response.data and self.to_json(response.data)
 
     def to_json(self, model: Any) -> Json:
-        """Adds the read-only attributes, which `to_dict` omits. `revision` must not be one of them."""
+        """Serialises a model, including the read-only attributes that `to_dict` omits.
+
+        `revision` is taken only from `to_dict`, so that the test fails if it becomes read-only.
+        """
         attributes = {
             field.alias or name: getattr(model, name)
             for name, field in type(model).model_fields.items()

@@ -66,7 +66,8 @@ class RoundTrips:
         status, response = self.client.send(call)
         if status not in expected:
             raise Broken(
-                f"{call.operation} (merge={call.merge}) returned HTTP {status}, not {expected}: {response}"
+                f"{call.operation} (merge={call.merge}) returned HTTP {status}, "
+                f"not {expected}: {response}"
             )
         return response
 
@@ -96,7 +97,8 @@ class RoundTrips:
     def check_updates(self, case: ResourceCase, stored: Json, fetched: Json) -> None:
         item = self.operations(f"{case.collection}/{{id}}")
         path = f"{case.collection}/{stored['id']}"
-        # A write that changes nothing keeps the revision, so this also compares the redacted values.
+        # Redacted values can't be compared directly, but a PUT that changed one would increment the
+        # revision.
         self.api.call("PUT", path, case.body)
         assert_fields_match("POST", self.api.call("GET", path), stored)
 
@@ -122,7 +124,7 @@ class RoundTrips:
             self.send(call, expected=(412,))
 
     def check_other_responses(self) -> None:
-        """The client must parse the response of `apply`, and of every JSON GET that needs no parameters."""
+        """Checks that the client parses `apply` and every JSON GET that has no parameters."""
         resource = {"kind": "Route", "name": "applied", "channels": ["hook"]}
         result = self.send(
             Call("apply", body={"source": "clients", "strict": True, "resources": [resource]})
@@ -147,9 +149,8 @@ class RoundTrips:
     def check_user_and_organisation(self) -> None:
         """These resources have no PUT, and POST doesn't create them."""
         email = "new@example.com"
-        invitation = self.send(Call("invite_person", body={"email": email, "role": "viewer"}))[
-            "invitation"
-        ]
+        response = self.send(Call("invite_person", body={"email": email, "role": "viewer"}))
+        invitation = response["invitation"]
         Api(self.api.address).call(
             "POST",
             "auth/join",

@@ -1,7 +1,7 @@
-"""Sends requests through the client that @hey-api/openapi-ts created.
+"""Sends requests through the client that @hey-api/openapi-ts generated.
 
-That client passes JSON through unchanged, so a field can only be lost in its types. Every request and response is therefore
-also recorded as a TypeScript literal, in which the compiler rejects unknown fields.
+The client passes JSON through unchanged, so only its types can be missing a field. To detect that,
+every request and response is also recorded as a TypeScript literal and type-checked.
 """
 
 import json
@@ -39,7 +39,8 @@ class TypeScriptClient:
                 else ""
             )
             self.type_checks.append(
-                f'(read: api.{pascal_case(call.source_operation)}Response{cast}): api.{name}Data["body"] => read;'
+                f"(read: api.{pascal_case(call.source_operation)}Response{cast}): "
+                f'api.{name}Data["body"] => read;'
             )
         elif call.body is not None:
             self.type_checks.append(f'({json.dumps(call.body)}) satisfies api.{name}Data["body"];')

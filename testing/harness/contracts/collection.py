@@ -1,4 +1,4 @@
-"""A Postman collection with one common assertion per request, so that mismatches are easy to trace."""
+"""Builds a Postman collection. Each request tests one feature, to make mismatches easy to trace."""
 
 from typing import Any
 

@@ -46,16 +46,16 @@ class Cli:
         if result.returncode not in codes:
             command_line = " ".join(map(str, arguments))
             raise Broken(
-                f"`hyperverge {command_line}` exits with {result.returncode}:\n{result.stdout}{result.stderr}"
+                f"`hyperverge {command_line}` exits with {result.returncode}:\n"
+                f"{result.stdout}{result.stderr}"
             )
         return result
 
     def test(self, *arguments: str | Path) -> dict[str, CheckResult]:
         """Runs `hyperverge test`, and returns the results by monitor name."""
         results = {}
-        for item in json.loads(
-            self.run("test", "--json", *arguments, codes=(0, TEST_FAILED_EXIT_CODE)).stdout
-        )["items"]:
+        output = self.run("test", "--json", *arguments, codes=(0, TEST_FAILED_EXIT_CODE)).stdout
+        for item in json.loads(output)["items"]:
             if check := item.get("check"):
                 results[item["name"]] = CheckResult(
                     check["verdict"],

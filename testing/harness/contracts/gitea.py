@@ -21,12 +21,32 @@ DOCUMENT_PATH = "/swagger.v1.json"
 TAGS = ("miscellaneous", "settings", "user", "issue")
 PARAMETER_VALUES = ("username=ada", "owner=ada", "repo=notes", "index=1", "id=1")
 # Operations that fail because they need data that doesn't exist here, or password authentication.
-FAILING_OPERATIONS = """get-node-info get-signing-key get-signing-key-ssh user-get-oauth2-application-581559 user-check-user-block
-    user-current-check-following user-current-get-gpgkey user-get-hook user-current-get-key user-current-check-starring
-    user-get-tokens"""
+FAILING_OPERATIONS = (
+    "get-node-info",
+    "get-signing-key",
+    "get-signing-key-ssh",
+    "user-get-oauth2-application-581559",
+    "user-check-user-block",
+    "user-current-check-following",
+    "user-current-get-gpgkey",
+    "user-get-hook",
+    "user-current-get-key",
+    "user-current-check-starring",
+    "user-get-tokens",
+)
 # Operations whose responses violate Gitea's own schema, mostly with an unexpected null.
-NONCONFORMING_OPERATIONS = """issue-search-issues issue-list-issues issue-get-comment-reactions issue-get-issue issue-get-issue-reactions
-    issue-get-comments-and-timeline issue-get-milestones-list issue-get-milestone get-user-settings user-list-activity-feeds"""
+NONCONFORMING_OPERATIONS = (
+    "issue-search-issues",
+    "issue-list-issues",
+    "issue-get-comment-reactions",
+    "issue-get-issue",
+    "issue-get-issue-reactions",
+    "issue-get-comments-and-timeline",
+    "issue-get-milestones-list",
+    "issue-get-milestone",
+    "get-user-settings",
+    "user-list-activity-feeds",
+)
 # These settings keep Gitea from contacting other hosts.
 CONFIG_TEMPLATE = """\
 [server]
@@ -147,9 +167,7 @@ def start_gitea(env: Environment, proxy: Proxy) -> ApiUnderTest:
             renamed=("gitea-list-license-templates", "gitea-list-licenses"),
             changed="gitea-get-version",
         ),
-        expected_paused=[
-            f"gitea-{name}" for name in f"{FAILING_OPERATIONS} {NONCONFORMING_OPERATIONS}".split()
-        ],
+        expected_paused=[f"gitea-{name}" for name in FAILING_OPERATIONS + NONCONFORMING_OPERATIONS],
         # Check less often, because Gitea runs an expensive token hash for each request.
         interval="10s",
     )

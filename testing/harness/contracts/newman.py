@@ -63,7 +63,8 @@ def find_problems(env: Environment) -> Iterator[str]:
 
     matching_verdicts = 0
     ever_failed = set[str]()
-    for target.fault in ("", *FAULTS):
+    for fault in ("", *FAULTS):
+        target.fault = fault
         state = target.fault or "healthy"
         newman_failures = run_newman(env)
         # Chained requests share a key, so sort failures last to make them overwrite successes.
@@ -73,10 +74,12 @@ def find_problems(env: Environment) -> Iterator[str]:
         )
         monitor_results = {name.split("-")[1]: result for name, result in results}
         assert set(monitor_results) == set(groups), (
-            f"the monitors differ from the requests in {set(monitor_results) ^ set(groups)}:\n{report}"
+            f"the monitors differ from the requests in {set(monitor_results) ^ set(groups)}:\n"
+            f"{report}"
         )
         print(
-            f"  {state}: {len(newman_failures)} fail in newman, {sum(result.verdict != 'up' for result in monitor_results.values())} as monitors"
+            f"  {state}: {len(newman_failures)} fail in newman, "
+            f"{sum(result.verdict != 'up' for result in monitor_results.values())} as monitors"
         )
 
         if bool(newman_failures) != bool(target.fault):
@@ -86,7 +89,10 @@ def find_problems(env: Environment) -> Iterator[str]:
             if result.verdict in (("down", "degraded") if key in newman_failures else ("up",)):
                 matching_verdicts += 1
             else:
-                yield f"{state}: {groups[key][0]['name']}: newman: {newman_failures.get(key, 'passes')}; ours: {result}"
+                yield (
+                    f"{state}: {groups[key][0]['name']}: newman: "
+                    f"{newman_failures.get(key, 'passes')}; ours: {result}"
+                )
 
     yield from (
         f"no fault breaks {groups[key][0]['name']}" for key in sorted(set(groups) - ever_failed)

@@ -86,7 +86,8 @@ class OpenApiScenario:
         yield from self.check_all_up()
         incidents = self.api.items("incidents")
         print(
-            f"  {len(self.verdicts())} active, {len(paused)} paused, {len(incidents)} incidents in {CHECKS_PER_MONITOR} rounds"
+            f"  {len(self.verdicts())} active, {len(paused)} paused, "
+            f"{len(incidents)} incidents in {CHECKS_PER_MONITOR} rounds"
         )
         print(*(f"    {name}: {reason}\n" for name, reason in paused.items()), sep="", end="")
         yield from (f"an incident has opened: {incident['summary']}" for incident in incidents)

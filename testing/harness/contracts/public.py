@@ -44,8 +44,8 @@ def check_collection(cli: Cli, file: Path, totals: Counter[str]) -> Iterator[str
     root = json.loads(file.read_bytes())
     copy = cli.directory / "numbered.json"
     root = root.get("collection", root)
-    titles = {}
 
+    titles = {}
     for number, node in enumerate(descendants(root)):
         titles[f"Item{number}"] = node.get("name")
         node["name"] = f"Item{number}"
@@ -94,7 +94,8 @@ def format_summary(counts: Counter[str]) -> str:
         return f"{counts[part]} ({counts[part] / counts[whole]:.0%})" if counts[whole] else "0"
 
     return (
-        f"of {counts['requests']} requests, {format_percentage('at once', 'requests')} convert at once "
+        f"of {counts['requests']} requests, "
+        f"{format_percentage('at once', 'requests')} convert at once "
         f"and {format_percentage('with values', 'requests')} with the advised --value; "
         f"{format_percentage('paused', 'requests')} are paused because they are not fully converted"
     )

@@ -169,12 +169,12 @@ class Target:
         authorization = headers.get("authorization", "")
         fields = dict(re.findall(r'(\w+)="?([^",]*)', authorization))
         nonces = (fields.get(name, "") for name in ("nonce", "nc", "cnonce", "qop"))
+        expected_digest = md5(md5(USER, "shop", PASSWORD), *nonces, md5(method, target))
+        expected_basic = f"Basic {base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}"
         valid_by_scheme = {
             "bearer": authorization == f"Bearer {TOKEN}",
-            "basic": authorization
-            == f"Basic {base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}",
-            "digest": fields.get("response")
-            == md5(md5(USER, "shop", PASSWORD), *nonces, md5(method, target)),
+            "basic": authorization == expected_basic,
+            "digest": fields.get("response") == expected_digest,
             "header": headers.get("x-api-key") == TOKEN,
             "query": query.get("key") == TOKEN,
             "none": not authorization,

@@ -78,9 +78,8 @@ def check_chart_is_accepted(cluster: Cluster) -> None:
         "create", "-f", "-", text=subprocess.check_output(command, input=values, text=True)
     )
 
-    pod = json.loads(cluster.kubectl("get", "statefulset", "--namespace=hosted", "-o", "json"))[
-        "items"
-    ][0]["spec"]["template"]["spec"]
+    output = cluster.kubectl("get", "statefulset", "--namespace=hosted", "-o", "json")
+    pod = json.loads(output)["items"][0]["spec"]["template"]["spec"]
     assert (
         "runAsUser" not in pod["securityContext"]
         and pod["serviceAccountName"] == "hosted-control-plane"
@@ -100,7 +99,7 @@ def check_chart_is_accepted(cluster: Cluster) -> None:
     print("==> the API server accepts the chart and its pod", flush=True)
 
 
-class Campaign:
+class DiscoveryScenarios:
     def __init__(self, discovery: DiscoveryRunner, cluster: Cluster) -> None:
         self.discovery = discovery
         self.cluster = cluster
@@ -110,9 +109,7 @@ class Campaign:
         self.template.write_text(MONITOR_TEMPLATE)
 
     def install_chart(self, release: str, *namespaces: str) -> list[str]:
-        """Installs the discovery resources, and returns the arguments to run `discover` as their
-        pod.
-        """
+        """Installs the discovery resources, and returns the matching `discover` arguments."""
         values = {
             "discovery": {
                 "enabled": True,
@@ -265,11 +262,11 @@ def run_scenario(discovery: DiscoveryRunner) -> None:
     with closing(Cluster(discovery.installation.folder)) as cluster:
         cluster.open()
         check_chart_is_accepted(cluster)
-        campaign = Campaign(discovery, cluster)
-        arguments = campaign.install_chart("all")
-        campaign.new_objects_are_checked(arguments)
-        campaign.restarts_delete_nothing(arguments)
-        campaign.namespaced_role_is_sufficient()
+        scenarios = DiscoveryScenarios(discovery, cluster)
+        arguments = scenarios.install_chart("all")
+        scenarios.new_objects_are_checked(arguments)
+        scenarios.restarts_delete_nothing(arguments)
+        scenarios.namespaced_role_is_sufficient()
 
 
 run_with_installation(run_scenario, __doc__)

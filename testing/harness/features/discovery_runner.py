@@ -20,9 +20,10 @@ class DiscoveryRunner:
         self.first_check_times: dict[str, float] = {}
         self.address = installation.servers.listen("127.0.0.1", self.handle_check)
         self.log = installation.folder / "discover.log"
-        token = installation.api.call(
+        response = installation.api.call(
             "POST", "api-tokens", {"name": "discovery", "role": "editor"}
-        )["token"]
+        )
+        token = response["token"]
         self.environment = {
             "HYPERVERGE_URL": f"http://{installation.api.address}",
             "HYPERVERGE_TOKEN": token,

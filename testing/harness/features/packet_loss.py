@@ -121,7 +121,8 @@ def run(installation: Installation, minutes: int) -> None:
     failed = sum(result["outcome"] != "ok" for result in results)
     retransmitted = sum("retransmissions" in (result.get("details") or {}) for result in results)
     print(
-        f"{len(results)} checks, {retransmitted} retransmitted, {failed} failed, {len(notifications)} notifications"
+        f"{len(results)} checks, {retransmitted} retransmitted, {failed} failed, "
+        f"{len(notifications)} notifications"
     )
     assert not notifications, "a healthy server caused an alert"
     assert len(results) >= MONITOR_COUNT * (minutes - 1), "checks are missing"

@@ -89,7 +89,8 @@ def check_sealed_vault(installation: Installation, vault: Vault) -> None:
     warning_delay = time_notification(installation, vault.seal, "incident.opened")
     recovery_delay = time_notification(installation, vault.unseal, "incident.resolved")
     print(
-        f"sealed: a warning after {warning_delay:.1f} s, a recovery after {recovery_delay:.1f} s; {target.stop_monitors()}"
+        f"sealed: a warning after {warning_delay:.1f} s, "
+        f"a recovery after {recovery_delay:.1f} s; {target.stop_monitors()}"
     )
 
 

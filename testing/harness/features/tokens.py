@@ -40,7 +40,10 @@ def run_scenario(installation: Installation) -> None:
     address = f"{host}:{server.server_port}"
     client = {"token_url": f"http://{address}/", "client_id": "monitor", "client_secret": "made up"}
     for interval in INTERVALS:
-        url = f"http://{installation.servers.listen(next(installation.target_hosts), target_handler(MonitorLog()))}/"
+        target_address = installation.servers.listen(
+            next(installation.target_hosts), target_handler(MonitorLog())
+        )
+        url = f"http://{target_address}/"
         common_fields = {
             "http": {"auth": {"oauth2": client}},
             "notify": ["hook", *channels_of("red")],

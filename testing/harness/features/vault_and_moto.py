@@ -1,4 +1,4 @@
-"""A real Vault, and moto for AWS Secrets Manager. Both listen on loopback, and have made-up keys."""
+"""Runs Vault, and moto as a mock of AWS Secrets Manager, on loopback with dummy credentials."""
 
 import json
 import os

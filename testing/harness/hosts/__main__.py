@@ -117,7 +117,8 @@ def check_individual_packages() -> None:
             )
         )
         output = host.shell(
-            "apt-get install --yes ./target/packages/one-host/*.deb; systemctl restart hyperverge-control-plane"
+            "apt-get install --yes ./target/packages/one-host/*.deb; "
+            "systemctl restart hyperverge-control-plane"
         )
         wait_for(
             "the restart",
@@ -137,7 +138,8 @@ def check_port_conflict() -> None:
     """Checks that a failed start reports its cause, and that reinstalling prints the setup URL."""
     with new_host("taken") as host:
         host.shell(
-            "systemd-run --unit other python3 -m http.server 4000; curl --retry 9 --retry-connrefused http://127.0.0.1:4000/"
+            "systemd-run --unit other python3 -m http.server 4000; "
+            "curl --retry 9 --retry-connrefused http://127.0.0.1:4000/"
         )
         command = strip_build_commands(documented_commands("README.md", "## Install it")[0])
         output = host.shell(command)

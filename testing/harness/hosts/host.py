@@ -102,7 +102,8 @@ class Host:
     def installed_files(self) -> str:
         """Lists the HyperVerge files on the host."""
         return self.shell(
-            "find /etc /usr/bin /usr/lib/systemd /var/lib -name 'hyperverge*' -not -path '/var/lib/apt/*'"
+            "find /etc /usr/bin /usr/lib/systemd /var/lib -name 'hyperverge*' -not "
+            "-path '/var/lib/apt/*'"
         )
 
 

@@ -59,7 +59,8 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
     command = create_install_command(api, "second")
     with new_host("second") as host:
         host.shell(
-            "useradd operator -g users; echo 'operator ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/operator"
+            "useradd operator -g users; echo 'operator ALL=(ALL) NOPASSWD: "
+            "ALL' >/etc/sudoers.d/operator"
         )
         add_region(
             api, host, "second", f"{command} --allow 10.7.0.1 192.168.7.0/24", user="operator"
@@ -104,7 +105,9 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
         # Simulate corruption in transit. Keeping the size and mtime stops the control plane from
         # recomputing the checksum.
         control_plane_host.shell(
-            f'cd {AGENT_PACKAGES_DIR}; cp -a . /tmp/kept; for file in *; do printf x | dd of="$file" bs=1 seek=999 conv=notrunc; touch -r "/tmp/kept/$file" "$file"; done'
+            f"cd {AGENT_PACKAGES_DIR}; cp -a . /tmp/kept; for file in *; do printf x | "
+            'dd of="$file" bs=1 seek=999 conv=notrunc; touch -r "/tmp/kept/$file" "$file"; '
+            "done"
         )
         assert_install_fails(host, "a changed package", valid_command, "Checksum mismatch")
         control_plane_host.shell(f"rm {AGENT_PACKAGES_DIR}/*.deb")
@@ -122,7 +125,7 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
 
 
 def check_proxy(api: Api, control_plane_host: Host, host: Host, command: str) -> None:
-    """Installs through an HTTP proxy, without a terminal or login environment, as cloud-init does."""
+    """Installs through an HTTP proxy, and without a terminal, as cloud-init would."""
     gateway = host.gateway
     run(
         "nsenter",
@@ -150,7 +153,8 @@ def check_proxy(api: Api, control_plane_host: Host, host: Host, command: str) ->
                 TIMEOUT_SECONDS,
             )
             host.shell(
-                f"cat >/tmp/runcmd <<'END'\nexport http_proxy=http://agent:secret@{gateway}:{PROXY_PORT}\n{command}\nEND"
+                "cat >/tmp/runcmd <<'END'\n"
+                f"export http_proxy=http://agent:secret@{gateway}:{PROXY_PORT}\n{command}\nEND"
             )
             add_region(
                 api, host, "third", "systemd-run --wait --pipe --quiet sh /tmp/runcmd </dev/null"

@@ -112,7 +112,7 @@ class ServerCase(unittest.TestCase):
         self.assertIsNone(process.poll(), log.read_text())
 
     def compare_with_client(self, variant, pause=0):
-        """Runs the check first, so that it can't benefit from credentials that the server cached."""
+        """Runs the check before the native client, so that it can't rely on a cached login."""
         monitor_json = json.dumps({"name": "server", "timeout": "30s", **variant.monitor})
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
         with subprocess.Popen([EXAMPLES_DIR / "check", f"{HOST}/32"], **pipes) as checker:
@@ -139,4 +139,4 @@ class ServerCase(unittest.TestCase):
         for variant in variants:
             with self.subTest():
                 self.compare_with_client(variant)
-        print(f"{server}: {len(variants)} forms, {CHECKS_PER_VARIANT} checks each", flush=True)
+        print(f"{server}: {len(variants)} variants, {CHECKS_PER_VARIANT} checks each", flush=True)

@@ -102,6 +102,7 @@ class Cron(unittest.TestCase):
                 count += len(actual)
 
         print(
-            f"cron: {len(CRON_EXPRESSIONS)} lines in {len(ZONES + UNUSUAL_DST_ZONES)} zones, {count} due times",
+            f"cron: {len(CRON_EXPRESSIONS)} lines in {len(ZONES + UNUSUAL_DST_ZONES)} zones, "
+            f"{count} due times",
             flush=True,
         )

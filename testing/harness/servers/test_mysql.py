@@ -128,7 +128,10 @@ class Mysql(ServerCase):
 
     def compare_with_client(self, variant, pause=0):
         """Also asserts that checks cause no handshake errors, which would get the host blocked."""
-        query = f"SELECT SUM(COUNT_HANDSHAKE_ERRORS) FROM performance_schema.host_cache WHERE IP = '{HOST}'"
+        query = (
+            "SELECT SUM(COUNT_HANDSHAKE_ERRORS) FROM performance_schema.host_cache "
+            f"WHERE IP = '{HOST}'"
+        )
         client_errors = []
 
         def run_client_counting_errors():

@@ -30,7 +30,7 @@ AUTH_METHOD_BY_USER |= {"md5": "md5", "plain": "password", "trusted": "trust"}
 
 class Postgres(ServerCase):
     def start_database(self, bin_dir):
-        """Starts the server as `postgres`, because it refuses to run as root. Returns its version."""
+        """Starts the server as the `postgres` user, and returns its version."""
         self.bin_dir = bin_dir
         self.port = free_port()
         data = self.directory / "data"
@@ -82,14 +82,18 @@ class Postgres(ServerCase):
             encryption = "md5" if user == "md5" else "scram-sha-256"
             self.run_checked(
                 *psql_command,
-                f"SET password_encryption = '{encryption}'; CREATE USER {user} PASSWORD '{SPECIAL_PASSWORDS.get(user, PASSWORD)}'",
+                f"SET password_encryption = '{encryption}'; "
+                f"CREATE USER {user} PASSWORD '{SPECIAL_PASSWORDS.get(user, PASSWORD)}'",
             )
         return "PostgreSQL " + self.run_checked(*psql_command, "SHOW server_version")
 
     def build_variant(self, port, login, reason=None, ca_file=None):
         login = {"database": "postgres"} | login
         monitor = {"kind": "postgres", "target": f"{HOST}:{port}", "login": login}
-        conninfo = f"host={HOST} port={port} user={login['username']} dbname={login['database']} sslmode=disable"
+        conninfo = (
+            f"host={HOST} port={port} user={login['username']} "
+            f"dbname={login['database']} sslmode=disable"
+        )
         if login["security"] == "starttls":
             ca_file = ca_file or self.certificate
             monitor["tls"] = {"ca": ca_file.read_text()}
@@ -171,8 +175,10 @@ class Postgres(ServerCase):
             port = free_port()
             file = self.directory / f"{name}.ini"
             file.write_text(
-                f"[databases]\npostgres = host={HOST} port={self.port}\n[pgbouncer]\nlisten_addr = {HOST}\nlisten_port = {port}\n"
-                f"unix_socket_dir =\nauth_type = {name}\nauth_file = {self.directory}/users\nclient_tls_sslmode = allow\n"
+                f"[databases]\npostgres = host={HOST} port={self.port}\n[pgbouncer]\n"
+                f"listen_addr = {HOST}\nlisten_port = {port}\n"
+                f"unix_socket_dir =\nauth_type = {name}\nauth_file = {self.directory}/users\n"
+                "client_tls_sslmode = allow\n"
                 f"client_tls_cert_file = {self.certificate}\nclient_tls_key_file = {self.key}\n"
             )
             self.start(

@@ -14,7 +14,8 @@ from .case import (
 
 
 class Redis(ServerCase):
-    def build_variants(self, server, client, password):
+    def start_server(self, server, password):
+        """Returns the plaintext port and the TLS port."""
         plain_port = free_port()
         tls_port = free_port()
         users = [
@@ -52,6 +53,10 @@ class Redis(ServerCase):
             password,
         ]
         self.start(server, *base_options, *users, *tls, ready=lambda: is_listening(tls_port))
+        return plain_port, tls_port
+
+    def build_variants(self, server, client, password):
+        plain_port, tls_port = self.start_server(server, password)
 
         def variant(login, reason=None, ca_file=None):
             monitor = {

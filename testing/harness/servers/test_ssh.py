@@ -60,9 +60,8 @@ class Ssh(ServerCase):
         """The native client succeeds if it accepts the host key and reaches authentication."""
         known_hosts = self.directory / f"known-{port}-{expected_key}"
         known_hosts.write_text(f"[{HOST}]:{port} {self.public_keys[expected_key].read_text()}")
-        fingerprint = self.run_checked("ssh-keygen", "-lf", self.public_keys[expected_key]).split()[
-            1
-        ]
+        key_fields = self.run_checked("ssh-keygen", "-lf", self.public_keys[expected_key]).split()
+        fingerprint = key_fields[1]
         settings = [
             "BatchMode=yes",
             "StrictHostKeyChecking=yes",
@@ -124,7 +123,8 @@ class Ssh(ServerCase):
         with ThreadPoolExecutor(len(variants)) as pool:
             list(pool.map(lambda case: self.compare_with_client(case, pause), variants))
         print(
-            f"{run(client, '-V').stderr.split(',')[0]}: {len(variants)} forms, {CHECKS_PER_VARIANT} checks each",
+            f"{run(client, '-V').stderr.split(',')[0]}: {len(variants)} variants, "
+            f"{CHECKS_PER_VARIANT} checks each",
             flush=True,
         )
 

@@ -123,9 +123,10 @@ def run_rounds(
         installation.open()
 
         # A round can outlast a session's access token.
-        installation.api.token = installation.api.call(
+        response = installation.api.call(
             "POST", "api-tokens", {"name": "timeline", "role": "admin"}
-        )["token"]
+        )
+        installation.api.token = response["token"]
         alerting = Alerting(installation)
         for plan in plans:
             current = Round(installation, alerting, plan)
@@ -140,7 +141,8 @@ def run_rounds(
                 f"played {current.span.length:.0f} s, asked {time.time() - current.span.end:.0f} s"
             )
             print(
-                f"round {plan.number} ({plan.event}): {failed_count} of {len(plan.monitors)} monitors wrong; {timing}",
+                f"round {plan.number} ({plan.event}): "
+                f"{failed_count} of {len(plan.monitors)} monitors wrong; {timing}",
                 flush=True,
             )
 
@@ -194,7 +196,8 @@ def main() -> int:
         return 2
 
     print(
-        f"seed {options.seed}, {options.outages} outages, {'PostgreSQL' if options.postgres else 'SQLite'}",
+        f"seed {options.seed}, {options.outages} outages, "
+        f"{'PostgreSQL' if options.postgres else 'SQLite'}",
         flush=True,
     )
 
@@ -224,14 +227,16 @@ def main() -> int:
     usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
     cpu_seconds = sum(usage.ru_utime + usage.ru_stime for usage in usages)
     print(
-        f"The run took {time.monotonic() - started:.0f} s, and {cpu_seconds:.0f} s of processor time."
+        f"The run took {time.monotonic() - started:.0f} s, "
+        f"and {cpu_seconds:.0f} s of processor time."
     )
 
     if is_complete and not failures and not partial_problems:
         shutil.rmtree(directory)
         return 0
     print(
-        f"FAILED with seed {options.seed}. `--round N` repeats one round. The logs are in {directory}."
+        f"FAILED with seed {options.seed}. `--round N` repeats one round. The "
+        f"logs are in {directory}."
     )
     return 1 if failures or partial_problems else 2
 

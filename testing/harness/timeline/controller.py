@@ -82,7 +82,8 @@ class InstallationController:
         installation.revoke(old_agent)
         self.log_action(
             start,
-            f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}",
+            f"the agent of {region} is {'drained and ' if drains else ''}replaced "
+            f"by one on {transport}",
         )
 
     def rotate_keys(self, region: str) -> None:

@@ -74,7 +74,7 @@ class Fault:
 
 @dataclass(frozen=True)
 class Suppression:
-    """A maintenance window or silence that matches by `label`, or by monitor name if it is `None`."""
+    """A maintenance window or silence. If `label` is `None`, it matches the monitor by name."""
 
     kind: Literal["maintenance", "silence"]
     span: Span

@@ -35,9 +35,10 @@ class Monitor:
             # Jobs with the same target would be grouped.
             body["target"] = settings.name
         else:
-            body["target"] = (
-                f"http://{installation.servers.listen(next(installation.target_hosts), target_handler(self.log))}/"
+            address = installation.servers.listen(
+                next(installation.target_hosts), target_handler(self.log)
             )
+            body["target"] = f"http://{address}/"
 
         start = time.time()
         self.target = str(body["target"])
@@ -107,7 +108,7 @@ class Monitor:
         self.log.entries.append(LogEntry(span, f"{suppression.kind} for {matchers}"))
 
     def start_job(self, first_ping_gap: float) -> None:
-        """Starts pinging every `JOB_INTERVAL`, except during faults. Like cron, it never retries."""
+        """Sends a ping every `JOB_INTERVAL`, except during faults. Failed pings aren't retried."""
         path = urlsplit(self.api.call("GET", f"monitors/{self.id}/heartbeat")["url"]).path
 
         def send_pings() -> None:
@@ -124,7 +125,7 @@ class Monitor:
         threading.Thread(target=send_pings, daemon=True).start()
 
     def retire(self) -> None:
-        """Pauses the monitor permanently, and edits the settings that must not affect its history."""
+        """Pauses the monitor, and edits its settings to test that its history doesn't change."""
         labels = {name: "retired" for name in self.settings.labels}
         changed = replace(
             self.settings, name=f"{self.original_name}-retired", labels=labels, enabled=False

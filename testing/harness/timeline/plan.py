@@ -68,7 +68,7 @@ class RoundPlan:
     pace: Pace = FAST_PACE
 
     def rng(self, purpose: str) -> Random:
-        """Returns a separate generator for each purpose, so that thread order can't affect results."""
+        """Returns a generator for one purpose, so that thread order can't affect the results."""
         return Random(f"{self.seed} {self.number} {purpose}")
 
 

@@ -20,7 +20,10 @@ def describe_failure(test_round: Round, comparison: MonitorComparison) -> Iterat
     origin = test_round.span.start
     plan = test_round.plan
     log = truth.log
-    yield f"\nWRONG: {comparison.plan.settings.name}, seed {plan.seed}, round {plan.number} ({plan.event})"
+    yield (
+        f"\nWRONG: {comparison.plan.settings.name}, seed {plan.seed}, "
+        f"round {plan.number} ({plan.event})"
+    )
     yield from (f"  {check}: {problem}" for check, problem in comparison.problems)
     yield f"  events (0 is the Unix time {origin:.3f}; the tolerance is {truth.tolerance:.1f} s):"
 
@@ -112,7 +115,10 @@ def summarise_rounds(rounds: Sequence[Round]) -> Iterator[str]:
         default=0.0,
     )
     yield f"\n{len(comparisons)} monitors in {len(rounds)} rounds were down {len(outages)} times."
-    yield f"{sum(outage.has_clear_bounds for outage in outages)} of these outages have one clear beginning and end."
+    yield (
+        f"{sum(outage.has_clear_bounds for outage in outages)} of these outages have one "
+        "clear beginning and end."
+    )
     yield f"The largest error of a down time is {error:.2f} intervals."
 
     failed = Counter(

@@ -57,13 +57,7 @@ class Round:
         self.partial_problems: list[str] = []
 
     def run(self) -> None:
-        self.create_monitors(
-            [
-                monitor_plan
-                for monitor_plan in self.plan.monitors
-                if not monitor_plan.settings.is_job
-            ]
-        )
+        self.create_monitors([plan for plan in self.plan.monitors if not plan.settings.is_job])
         partly_failing = partial.create_monitor(self.installation, f"{self.prefix}-partial")
         warm_up = START_DEADLINE + WARM_UP_CHECKS * self.plan.pace.interval
         wait_for(
@@ -73,9 +67,7 @@ class Round:
         )
 
         # Jobs come last, so that the round covers the time before their first deadline.
-        self.create_monitors(
-            [monitor_plan for monitor_plan in self.plan.monitors if monitor_plan.settings.is_job]
-        )
+        self.create_monitors([plan for plan in self.plan.monitors if plan.settings.is_job])
         self.publish_pages()
         start = time.time() + SETUP_SECONDS_PER_MONITOR * len(self.monitors)
         self.partial_outage = partial.start_outage(partly_failing, self.plan.rng("partial"), start)
@@ -167,7 +159,7 @@ class Round:
         return actions
 
     def verify_and_retire(self, seconds: float) -> None:
-        """Polls until the results are correct or `seconds` have passed, then retires the monitors."""
+        """Polls for up to `seconds` until the results are correct, then retires the monitors."""
         self.poll_until_correct(list(self.monitors), seconds)
         if self.partial_outage:
             sleep_until(self.partial_outage.fault.span.end)
@@ -181,7 +173,7 @@ class Round:
             monitor.retire()
 
     def recheck(self, seconds: float) -> None:
-        """Checks that correct results stay correct, and that history is identical between rechecks."""
+        """Checks that correct results stay correct, and that history no longer changes."""
         passing = [
             monitor for monitor, comparison in self.comparisons.items() if not comparison.problems
         ]
@@ -195,12 +187,8 @@ class Round:
 
             earlier = self.final_history.setdefault(monitor, comparison.answers.history)
             if earlier != comparison.answers.history:
-                comparison.problems.append(
-                    (
-                        "past",
-                        f"history was {'; '.join(section.text(self.span.start) for section in earlier)}",
-                    )
-                )
+                description = "; ".join(section.text(self.span.start) for section in earlier)
+                comparison.problems.append(("past", f"history was {description}"))
 
     def poll_until_correct(self, monitors: list[Monitor], seconds: float) -> None:
         deadline = time.monotonic() + seconds
@@ -242,6 +230,7 @@ class Round:
         open_groups = groups & {
             incident.group for incident in all_incidents if not incident.is_resolved
         }
+
         received = list(self.installation.notifications.values())
         notifications = [
             notification
@@ -254,8 +243,8 @@ class Round:
             for incident in incidents
             if incident.verdict == "down" and incident.id not in notified
         }
-        view = None
 
+        view = None
         if page is not None:
             lifetime = Span(monitor.log.revisions[0].api_call.start - 1, page.at)
             view = PageView(

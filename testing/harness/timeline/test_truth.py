@@ -34,7 +34,7 @@ def seconds_in_state(
     return time_in(state, truth.history, truth.span)
 
 
-class Checks(TestCase):
+class HttpMonitors(TestCase):
     def test_outage_lasts_while_quorum_fails(self) -> None:
         log = log_from_pattern(a=".xxxx.....", b="...xxxxx..", c="..........")
         self.assertEqual(seconds_in_state("down", log, 10), Bounds(2, 2))
@@ -133,7 +133,7 @@ class PartialOutages(TestCase):
         self.assertEqual(monitor_notifications("id", "shop", received), expected)
 
 
-class Jobs(TestCase):
+class HeartbeatMonitors(TestCase):
     def test_job_without_pings_is_never_up(self) -> None:
         log = log_from_pattern(JOB_SETTINGS)
         self.assertEqual(

@@ -120,7 +120,7 @@ class GroundTruth:
         for span in possibly_down.spans("down", self.span):
             down_spans = [track.spans("down", span) for track in self.verdicts]
             lengths = [sum(piece.length for piece in pieces) for pieces in down_spans]
-            # The incident of an outage without a clear end may still be open when the next one begins.
+            # If the previous outage had no clear end, its incident may still be open.
             starts_clearly = not outages or self.ends_clearly(outages[-1].span)
             is_contiguous = all(len(pieces) == 1 for pieces in down_spans)
             has_clear_bounds = (
@@ -145,7 +145,8 @@ class GroundTruth:
         if all(track.at(outage.end) == "none" for track in self.verdicts):
             return True
 
-        # While a region has no data, the monitor is `unknown` until all the others have seen the recovery.
+        # While a region has no data, the monitor is `unknown` until all the others have seen the
+        # recovery.
         ends = [
             (track, piece.end)
             for track in self.verdicts
@@ -153,8 +154,8 @@ class GroundTruth:
         ]
         ends += [(track, outage.end) for track in self.verdicts]
         is_up_soon = all(track.at(end + self.interval) == "up" for track, end in ends)
-        # An edit of the quorum can bring the outage back while the regions recover. No recovery was confirmed in
-        # between, so both parts share one incident.
+        # Lowering the quorum while regions recover can restart the outage. The recovery was never
+        # confirmed, so both periods belong to the same incident.
         after = Span(outage.end, outage.end + self.interval)
         relapses = any(track.spans("down", after) for track in self.verdicts)
         return (

@@ -17,7 +17,10 @@ async function request(method, path, body) {
 
 /** Sends an API request as the owner, and fails the test on an error response. */
 export async function callApi(method, path, body) {
-  headers.Authorization ??= `Bearer ${(await request("POST", "/auth/login", { email: EMAIL, password: PASSWORD })).access_token}`;
+  if (!headers.Authorization) {
+    const session = await request("POST", "/auth/login", { email: EMAIL, password: PASSWORD });
+    headers.Authorization = `Bearer ${session.access_token}`;
+  }
   return request(method, path, body);
 }
 

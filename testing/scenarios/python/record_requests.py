@@ -41,7 +41,8 @@ VARIABLE_FIELDS = {
     "origin",
     "next_cursor",
 }
-# Matches IDs and times from the server's clock. Requests use times in 2020 or 2998, which are compared exactly.
+# Matches IDs and times from the server's clock. Requests use times in 2020 or 2998, which are
+# compared exactly.
 VARIABLE_VALUE = re.compile(
     r"[0-9a-f]{8}-[0-9a-f]{4}-7|^(?!2020|2998)\d{4}-\d\d-\d\dT|^\"\d+\W\w+\"$"
 )
@@ -126,7 +127,8 @@ def control_plane(bin_dir: Path) -> Iterator[int]:
             mail.smtp_url = "smtp://127.0.0.1:{smtp.getsockname()[1]}"
             log.level = "error"
         """)
-        # The other roles generate the keys. Restart without them, so that only the requests change any state.
+        # The other roles generate the keys. Restart without them, so that only the requests change
+        # any state.
         with serve(bin_dir, config, "api,gateway,scheduler"):
             wait_until_listening(port)
         with serve(bin_dir, config, "api"):

@@ -88,8 +88,8 @@ def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool
         *(f"{ratio},{streak}" for ratio, streak in settings),
     ]
     detector_scores = []
-    threshold_scores = []
 
+    threshold_scores = []
     for series in all_series:
         checks = "".join(
             f"{time} {value}\n" for time, value in zip(series.times, series.values, strict=True)
@@ -117,9 +117,13 @@ def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool
     }
 
     for name, score in rows.items():
-        columns = f"{score.precision:.2f} | {score.recall:.2f} | {(score.detections - score.correct_detections) / score.months:.1f}"
+        columns = (
+            f"{score.precision:.2f} | {score.recall:.2f} | "
+            f"{(score.detections - score.correct_detections) / score.months:.1f}"
+        )
         print(
-            f"| `{data_set.directory}`, {len(all_series)} series, {score.events} events | {name} | {columns} |",
+            f"| `{data_set.directory}`, {len(all_series)} series, {score.events} events | "
+            f"{name} | {columns} |",
             flush=True,
         )
     return shipped.precision > baseline.precision and shipped.recall > baseline.recall
@@ -138,7 +142,8 @@ def main() -> int:
 
     options = parser.parse_args()
     print(
-        "| set | limit | precision | recall | false reports for a series in a month |\n|---|---|---|---|---|"
+        "| set | limit | precision | recall | false reports for a series in a month |\n"
+        "|---|---|---|---|---|"
     )
 
     is_better = True

@@ -88,10 +88,8 @@ def check_slowdown(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> No
     assert (
         abs(from_text(reported["started_at"]) - series[slow_indexes[0]].at) < TIME_TOLERANCE_SECONDS
     ), reported
-    assert (
-        abs(from_text(reported["ended_at"]) - series[slow_indexes[-1] + 1].at)
-        < TIME_TOLERANCE_SECONDS
-    ), reported
+    recovered_at = series[slow_indexes[-1] + 1].at
+    assert abs(from_text(reported["ended_at"]) - recovered_at) < TIME_TOLERANCE_SECONDS, reported
 
 
 def check_events(api: Api, plan: HistoryPlan, checks: ChecksBySeries) -> None:

@@ -115,7 +115,8 @@ def measure(api: Api, checks: ChecksBySeries) -> bool:
             errors = [error for span in spans for error in find_errors(api, checks, span)]
             worst = max(errors, key=lambda error: error.relative_error)
             print(
-                f"| {name}, {kind}: largest error of {len(errors):,} quantiles | {worst.relative_error:.2%} | {MAX_RELATIVE_ERROR:.0%} |"
+                f"| {name}, {kind}: largest error of {len(errors):,} quantiles | "
+                f"{worst.relative_error:.2%} | {MAX_RELATIVE_ERROR:.0%} |"
             )
             if worst.relative_error > MAX_RELATIVE_ERROR:
                 is_met = False

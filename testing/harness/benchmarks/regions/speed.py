@@ -72,7 +72,8 @@ def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
 
     label = f"the first page, {cells} cells: median and slowest of {PAGE_LOAD_COUNT}"
     print(
-        f"| {label} | {median(times):.2f} s and {max(times):.2f} s | {MAX_PAGE_LOAD_SECONDS:.0f} s |"
+        f"| {label} | {median(times):.2f} s and {max(times):.2f} s | "
+        f"{MAX_PAGE_LOAD_SECONDS:.0f} s |"
     )
     elapsed, pages, cells = fetch_pages(float("inf"))
     assert cells == sum(len(monitor.regions) for monitor in plan.monitors), (
@@ -102,11 +103,13 @@ def measure_learning_overhead(
             for old, new in zip(before, read_cpu_and_result_counts(), strict=True)
         )
         print(
-            f"| CPU time for a result, with and without learning | {cost_with:.0f} µs and {cost_without:.0f} µs | |",
+            "| CPU time for a result, with and without learning | "
+            f"{cost_with:.0f} µs and {cost_without:.0f} µs | |",
             flush=True,
         )
         overheads.append(cost_with / cost_without - 1)
     print(
-        f"| learning adds, median of {ROUNDS} | {median(overheads):+.1%} | {MAX_LEARNING_OVERHEAD:+.0%} |"
+        f"| learning adds, median of {ROUNDS} | {median(overheads):+.1%} | "
+        f"{MAX_LEARNING_OVERHEAD:+.0%} |"
     )
     return median(overheads) <= MAX_LEARNING_OVERHEAD

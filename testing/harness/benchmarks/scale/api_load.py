@@ -35,9 +35,8 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         )
         wait_for("the first records", lambda: is_steady_state(installation), START_DEADLINE)
 
-        token = installation.api.call("POST", "api-tokens", {"name": "k6", "role": "viewer"})[
-            "token"
-        ]
+        response = installation.api.call("POST", "api-tokens", {"name": "k6", "role": "viewer"})
+        token = response["token"]
         summary = installation.folder / "k6.json"
         environment = {"PATH": os.environ["PATH"], "HOME": str(installation.folder)}
         environment |= {
@@ -72,7 +71,8 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         pages | {f"all {metrics['http_reqs']['count']} requests": metrics[DURATION_METRIC]}
     ).items():
         print(
-            f"{page}: median {times['med']:.1f} ms, p95 {times['p(95)']:.1f} ms, slowest {times['max']:.0f} ms"
+            f"{page}: median {times['med']:.1f} ms, p95 {times['p(95)']:.1f} ms, "
+            f"slowest {times['max']:.0f} ms"
         )
 
     goals = {

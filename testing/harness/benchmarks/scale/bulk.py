@@ -83,7 +83,9 @@ def measure(bin_dir: Path, postgres_url: str | None, count: int) -> dict[str, Ap
 
     for name, cost in costs.items():
         print(
-            f"{count}, {name}: {cost.seconds:.2f} s, CPU {cost.cpu_seconds:.2f} s; ping {cost.slowest_ping_seconds:.2f} s, /ready {cost.slowest_ready_seconds:.2f} s"
+            f"{count}, {name}: {cost.seconds:.2f} s, CPU {cost.cpu_seconds:.2f} s; "
+            f"ping {cost.slowest_ping_seconds:.2f} s, "
+            f"/ready {cost.slowest_ready_seconds:.2f} s"
         )
     return costs
 

@@ -77,7 +77,8 @@ def inject_failures(
         )
         if event in failover_steps:
             print(
-                f"failover: all replicas are ready after {test_round.controller.log_action(started, 'failover').length:.1f} s",
+                "failover: all replicas are ready after "
+                f"{test_round.controller.log_action(started, 'failover').length:.1f} s",
                 flush=True,
             )
 
@@ -85,7 +86,8 @@ def inject_failures(
     results = ledger.acknowledged_results(installation).total()
     print(f"{kills} kills and {failovers} failovers took {time.time() - start:.0f} s")
     print(
-        f"until then: {sessions} sessions, {results} results acknowledged, {len(installation.notifications)} notifications",
+        f"until then: {sessions} sessions, {results} results acknowledged, "
+        f"{len(installation.notifications)} notifications",
         flush=True,
     )
 
@@ -114,9 +116,8 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
     wait_for_backlog(test_round)
     test_round.poll_until_correct(list(test_round.monitors), SETTLE_DEADLINE)
     comparisons = test_round.comparisons.values()
-    for comparison in [comparison for comparison in comparisons if comparison.problems][
-        :MAX_PRINTED_FAILURES
-    ]:
+    failing = [comparison for comparison in comparisons if comparison.problems]
+    for comparison in failing[:MAX_PRINTED_FAILURES]:
         print("\n".join(describe_failure(test_round, comparison)))
 
     faults = sum(len(comparison.truth.log.faults) for comparison in comparisons)
@@ -133,7 +134,10 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
 
     # The timeline checks skip outages that were only partly observed, so require that none were.
     if observed_outages != faults:
-        yield f"the agents see each of the {faults} outages from beginning to end, not {observed_outages}"
+        yield (
+            f"the agents see each of the {faults} outages from beginning to end, "
+            f"not {observed_outages}"
+        )
     failed = Counter(
         check for comparison in comparisons for check in {check for check, _ in comparison.problems}
     )

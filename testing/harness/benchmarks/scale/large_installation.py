@@ -17,9 +17,8 @@ def large_installation(
     with new_installation(bin_dir, postgres_url, {"limits.monitors": 200_000}) as installation:
         for region in regions:
             installation.enrol_agent(region)
-        installation.api.token = installation.api.call(
-            "POST", "api-tokens", {"name": "scale", "role": "admin"}
-        )["token"]
+        response = installation.api.call("POST", "api-tokens", {"name": "scale", "role": "admin"})
+        installation.api.token = response["token"]
         yield installation
 
 

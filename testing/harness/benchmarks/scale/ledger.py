@@ -16,10 +16,19 @@ RowCounts = Counter[tuple[str, ...]]
 ACKNOWLEDGED_LOG_MESSAGE = "batch acknowledged"
 CHECKS_JOIN_SQL = "checks c JOIN series s ON s.id = c.series JOIN regions r ON r.id = s.region_id"
 # Selects only scheduled checks, because agents don't log confirmation checks.
-SCHEDULED_CHECKS_SQL = f"SELECT s.monitor_id, r.name, c.revision, c.slot FROM {CHECKS_JOIN_SQL} WHERE c.burst_index = 0"
-CHECK_OUTCOMES_SQL = f"SELECT s.monitor_id, r.name, CASE c.status WHEN 200 THEN 'up' WHEN 500 THEN 'down' END FROM {CHECKS_JOIN_SQL}"
+SCHEDULED_CHECKS_SQL = (
+    f"SELECT s.monitor_id, r.name, c.revision, c.slot FROM {CHECKS_JOIN_SQL} "
+    "WHERE c.burst_index = 0"
+)
+CHECK_OUTCOMES_SQL = (
+    "SELECT s.monitor_id, r.name, CASE c.status WHEN 200 THEN 'up' WHEN 500 THEN 'down' END "
+    f"FROM {CHECKS_JOIN_SQL}"
+)
 UNSENT_DELIVERIES_SQL = "SELECT id, state FROM deliveries WHERE state IN ('pending', 'dead')"
-SENT_DELIVERIES_SQL = "SELECT d.id FROM deliveries d JOIN channels c ON c.id = d.channel_id WHERE c.name = 'hook' AND d.state = 'delivered'"
+SENT_DELIVERIES_SQL = (
+    "SELECT d.id FROM deliveries d JOIN channels c ON c.id = d.channel_id "
+    "WHERE c.name = 'hook' AND d.state = 'delivered'"
+)
 
 
 def log_acknowledgements(agent: Program) -> None:
@@ -66,7 +75,8 @@ def compare_results(installation: Installation, monitors: Iterable[Monitor]) -> 
     )
     print(f"slots: {acknowledged.total()} acknowledged, {slots.total()} stored")
     print(
-        f"with confirmation checks: {target_outcomes.total()} seen by the targets, {stored_outcomes.total()} stored",
+        f"with confirmation checks: {target_outcomes.total()} seen by the targets, "
+        f"{stored_outcomes.total()} stored",
         flush=True,
     )
     yield from report_violations(

@@ -78,7 +78,7 @@ class PhaseMeter:
         name: str,
         seconds: float,
         simulate_user: bool = True,
-        until: Callable[[], bool] = bool,
+        until: Callable[[], bool] = lambda: False,
         poll_interval: float = 0.5,
     ) -> PhaseStats:
         """Measures for `seconds`, or until `until` returns true.
@@ -94,29 +94,29 @@ class PhaseMeter:
         while time.monotonic() - started < seconds and not until():
             if time.monotonic() - started >= LAG_SAMPLE_SECONDS * len(lags):
                 lags.append(self.lag_seconds())
-            for request, response_time in (
-                self.time_console_requests() if simulate_user else {}
-            ).items():
-                response_times[request].append(response_time)
+            if simulate_user:
+                for request, response_time in self.time_console_requests().items():
+                    response_times[request].append(response_time)
             sleep(CONSOLE_POLL_SECONDS if simulate_user else poll_interval)
 
         self.installation.require_alive()
         elapsed = time.monotonic() - started
+        sample_seconds = max(elapsed, poll_interval)
         cores = [
-            (end - start) / max(elapsed, poll_interval)
+            (end - start) / sample_seconds
             for start, end in zip(cpu_before, self.cpu_seconds(), strict=True)
         ]
-        usage_summary = f"{sum(cores):.1%} of a core ({' + '.join(f'{used_cores:.1%}' for used_cores in cores)}), {self.peak_megabytes()} MB"
-        write_rate = (written_bytes(self.replicas, self.postgres_url) - written_before) / max(
-            elapsed, poll_interval
-        )
-        usage_summary += f", writes {write_rate / 1000:.0f} KB/s"
+        written = written_bytes(self.replicas, self.postgres_url) - written_before
+        write_rate = written / sample_seconds
         lag = max([*lags, self.lag_seconds()])
+
+        cores_by_process = " + ".join(f"{used_cores:.1%}" for used_cores in cores)
         print(
-            f"{name}: {elapsed:.0f} s, {usage_summary}, {len(self.notifications)} notifications, up to {lag:.0f} s behind",
+            f"{name}: {elapsed:.0f} s, {sum(cores):.1%} of a core ({cores_by_process}), "
+            f"{self.peak_megabytes()} MB, writes {write_rate / 1000:.0f} KB/s, "
+            f"{len(self.notifications)} notifications, up to {lag:.0f} s behind",
             flush=True,
         )
-
         if response_times:
             print(
                 "  median/slowest s:",

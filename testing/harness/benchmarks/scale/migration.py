@@ -189,7 +189,8 @@ def run(
         started = time.monotonic()
         assert_command_output(installation, migrate_arguments, 0, "] checks: already copied")
         print(
-            f"{file.stat().st_size / 1e6:.0f} MB: the second run took {time.monotonic() - started:.1f} s",
+            f"{file.stat().st_size / 1e6:.0f} MB: "
+            f"the second run took {time.monotonic() - started:.1f} s",
             flush=True,
         )
         assert_command_output(installation, migrate_arguments, 0, "already complete")

@@ -39,7 +39,10 @@ class QueryCost:
 def format_table(title: str, costs: dict[str, QueryCost]) -> Iterator[str]:
     yield f"  seconds longest waited  count statements     rows  {title}"
     for name, cost in sorted(costs.items(), key=lambda item: -item[1].seconds)[:MAX_TABLE_ROWS]:
-        yield f"  {cost.seconds:7.2f} {cost.max_seconds:7.2f} {cost.wait_seconds:6.2f} {cost.count:6} {cost.statements:10} {cost.rows:8}  {name}"
+        yield (
+            f"  {cost.seconds:7.2f} {cost.max_seconds:7.2f} {cost.wait_seconds:6.2f} "
+            f"{cost.count:6} {cost.statements:10} {cost.rows:8}  {name}"
+        )
 
 
 @dataclass

@@ -180,13 +180,14 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         for prometheus, hyperverge in zip(prometheus_cores, hyperverge_cores, strict=True)
     )
     print(
-        f"Prometheus needs {steady_ratio:.1f} times our CPU time at rest, and {outage_ratio:.1f} times in the outage"
+        f"Prometheus needs {steady_ratio:.1f} times our CPU time at rest, "
+        f"and {outage_ratio:.1f} times in the outage"
     )
 
+    outage_met = outage_ratio >= MIN_OUTAGE_CPU_RATIO
+    steady_met = steady_ratio >= MIN_STEADY_CPU_RATIO
     goals = {
-        f"Prometheus needs {MIN_STEADY_CPU_RATIO} times our CPU time at rest": steady_ratio
-        >= MIN_STEADY_CPU_RATIO,
-        f"Prometheus needs {MIN_OUTAGE_CPU_RATIO} times our CPU time in the outage": outage_ratio
-        >= MIN_OUTAGE_CPU_RATIO,
+        f"Prometheus needs {MIN_STEADY_CPU_RATIO} times our CPU time at rest": steady_met,
+        f"Prometheus needs {MIN_OUTAGE_CPU_RATIO} times our CPU time in the outage": outage_met,
     }
     return [goal for goal, is_met in goals.items() if not is_met]

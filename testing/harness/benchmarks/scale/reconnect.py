@@ -93,7 +93,8 @@ def time_stages(
 
         if poll % POLLS_PER_PROGRESS_LINE == 0:
             print(
-                f"  after {elapsed:.0f} s: {', '.join(f'{count} {name}' for name, count in counts.items())}",
+                f"  after {elapsed:.0f} s: "
+                f"{', '.join(f'{count} {name}' for name, count in counts.items())}",
                 flush=True,
             )
         sleep(POLL_INTERVAL_SECONDS)
@@ -127,9 +128,10 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
                 | {"name": f"m{index}", "target": f"http://{addresses[index % len(addresses)]}/up/"}
                 for index in new_numbers
             ]
-            assert installation.api.call(
+            response = installation.api.call(
                 "POST", "apply", {"source": "return", "resources": monitors}
-            )["applied"]
+            )
+            assert response["applied"]
 
         start_agents(installation, Path(state_root), agent_count)
         wait_for_stage(installation, "have started", CONNECTED_AGENTS_SQL.format(since_ms=0))
@@ -143,7 +145,8 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
             raise Broken("an agent gets no monitor")
 
         print(
-            f"{len(installation.api.items('monitors'))} monitors in each region, set up in {time.time() - started:.0f} s",
+            f"{len(installation.api.items('monitors'))} monitors in each region, "
+            f"set up in {time.time() - started:.0f} s",
             flush=True,
         )
 
@@ -157,7 +160,8 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
         for stage, seconds in reached.items():
             print(f"all {agent_count} agents {stage} after {seconds:.1f} s")
         print(
-            f"CPU {server_cpu_seconds(installation, postgres_url) - before:.1f} s, {peak_megabytes(installation.control_plane)} MB",
+            f"CPU {server_cpu_seconds(installation, postgres_url) - before:.1f} s, "
+            f"{peak_megabytes(installation.control_plane)} MB",
             flush=True,
         )
 

@@ -3,6 +3,7 @@
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 
 from harness.addresses import free_address
@@ -12,10 +13,11 @@ from harness.limits import REGIONS, START_DEADLINE
 
 from .database import query_int
 from .large_installation import large_installation, start_replicas
-from .meter import PhaseMeter
+from .meter import PhaseMeter, PhaseStats
 from .profile import PROFILE_LOG_LEVEL, TransactionProfile
 
 TARGET_HOST_COUNT = 200
+MAX_MONITORS_FOR_STRICT_GOALS = 10_000
 APPLY_BATCH_SIZE = 500
 # Monitors that join an alert group late are notified a minute after the first alert.
 SETTLE_SECONDS = 60
@@ -99,7 +101,7 @@ def start_workload(
     )
 
     for offset in range(0, count, APPLY_BATCH_SIZE):
-        halves = (
+        indexes_with_parity = (
             (index, "odd" if index % 2 else "even")
             for index in range(offset, min(offset + APPLY_BATCH_SIZE, count))
         )
@@ -107,14 +109,13 @@ def start_workload(
         batch = [
             common_fields
             | {
-                "name": f"{half}-{index}",
-                "target": f"http://{addresses[index % TARGET_HOST_COUNT]}/{half}/{index}",
+                "name": f"{parity}-{index}",
+                "target": f"http://{addresses[index % TARGET_HOST_COUNT]}/{parity}/{index}",
             }
-            for index, half in halves
+            for index, parity in indexes_with_parity
         ]
-        assert installation.api.call("POST", "apply", {"source": "storm", "resources": batch})[
-            "applied"
-        ]
+        response = installation.api.call("POST", "apply", {"source": "storm", "resources": batch})
+        assert response["applied"]
 
     for agent in installation.agents.values():
         agent.start()
@@ -125,8 +126,149 @@ def is_steady_state(installation: Installation) -> bool:
     """Returns whether the initial background work for new monitors has finished."""
     return not query_int(
         installation,
-        "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands WHERE visit_at = 0)",
+        "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands "
+        "WHERE visit_at = 0)",
     )
+
+
+def all_monitors_have_verdicts(installation: Installation) -> bool:
+    return not installation.api.call("GET", UNKNOWN_MONITORS_PATH)["items"]
+
+
+def all_incidents_resolved(installation: Installation) -> bool:
+    return not installation.api.call("GET", "incidents?state=unresolved&limit=1")["items"]
+
+
+def was_notified(meter: PhaseMeter, monitor_prefix: str) -> bool:
+    return any(f'"{monitor_prefix}'.encode() in body for body in meter.notifications)
+
+
+def has_caught_up(meter: PhaseMeter) -> bool:
+    return (
+        meter.lag_seconds() < MAX_LAG_SECONDS
+        and all_incidents_resolved(meter.installation)
+        and all_monitors_have_verdicts(meter.installation)
+    )
+
+
+def warm_up(meter: PhaseMeter, interval: int) -> None:
+    meter.measure_phase(
+        "start",
+        10 * interval,
+        simulate_user=False,
+        until=lambda: all_monitors_have_verdicts(meter.installation),
+        poll_interval=5,
+    )
+    meter.measure_phase("all regions begin", WARM_UP_SECONDS, simulate_user=False)
+    meter.measure_phase(
+        "first records",
+        max(START_DEADLINE, 2 * interval),
+        simulate_user=False,
+        until=lambda: is_steady_state(meter.installation),
+        poll_interval=2,
+    )
+
+
+@dataclass(frozen=True)
+class OutageStats:
+    steady_state: PhaseStats
+    onset: PhaseStats
+    unrelated_alert: PhaseStats
+    same_channel_alert: PhaseStats
+    settling: PhaseStats
+    sustained: PhaseStats
+    recovery: PhaseStats
+    down_count: int
+    is_resolved: bool
+
+    @property
+    def phases_with_user(self) -> list[PhaseStats]:
+        return [self.onset, self.settling, self.recovery]
+
+
+def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
+    installation = meter.installation
+    steady_state = meter.measure_phase("rest", MEASUREMENT_SECONDS, simulate_user=False)
+
+    (installation.folder / "odd").touch()
+    onset = meter.measure_phase("outage begins", interval + 15)
+
+    (installation.folder / "unrelated").touch()
+    unrelated_alert = meter.measure_phase(
+        "unrelated alert", 100, simulate_user=False, until=lambda: was_notified(meter, "unrelated")
+    )
+    same_channel_alert = meter.measure_phase(
+        "and on the storm's channel",
+        100,
+        simulate_user=False,
+        until=lambda: was_notified(meter, "beside"),
+    )
+
+    alert_seconds = unrelated_alert.seconds + same_channel_alert.seconds
+    settling = meter.measure_phase("outage settles", SETTLE_SECONDS + interval - alert_seconds)
+    sustained = meter.measure_phase("outage lasts", MEASUREMENT_SECONDS, simulate_user=False)
+    down_count = query_int(installation, DOWN_MONITORS_SQL)
+
+    for name in ("odd", "unrelated"):
+        (installation.folder / name).unlink()
+    recovery = meter.measure_phase(
+        "recovery", 3 * interval + 30, until=lambda: all_incidents_resolved(installation)
+    )
+    is_resolved = all_incidents_resolved(installation)
+    meter.measure_phase(
+        "catching up",
+        10 * interval,
+        simulate_user=False,
+        until=lambda: has_caught_up(meter),
+        poll_interval=5,
+    )
+
+    return OutageStats(
+        steady_state,
+        onset,
+        unrelated_alert,
+        same_channel_alert,
+        settling,
+        sustained,
+        recovery,
+        down_count,
+        is_resolved,
+    )
+
+
+def general_goals(meter: PhaseMeter, stats: OutageStats, monitor_count: int) -> dict[str, bool]:
+    """Maps each goal that applies to installations of any size to whether it was met."""
+    # Half of the generated monitors fail, plus the two unrelated monitors.
+    expected_down = monitor_count // 2 + 2
+    alert_seconds = stats.unrelated_alert.seconds + stats.same_channel_alert.seconds
+    max_megabytes = 300 if monitor_count <= MAX_MONITORS_FOR_STRICT_GOALS else 1_024
+    outage_phases = [*stats.phases_with_user, stats.unrelated_alert, stats.sustained]
+    max_lag = max(phase.lag_seconds for phase in outage_phases)
+    slowest_first_page = max(phase.first_page_seconds for phase in stats.phases_with_user)
+
+    return {
+        f"each failing monitor is down, not {stats.down_count}": stats.down_count == expected_down,
+        "no notification mentions a healthy monitor": not was_notified(meter, "even-"),
+        "everything resolves": stats.is_resolved,
+        "the control plane catches up": has_caught_up(meter),
+        "unrelated outages are notified within 30 s": alert_seconds < 30,
+        f"memory stays under {max_megabytes} MB": max(meter.peak_megabytes()) < max_megabytes,
+        "results are at most 60 s behind": max_lag <= 60,
+        "the dashboard's first page loads within 1 s": slowest_first_page < 1,
+    }
+
+
+def efficiency_goals(stats: OutageStats, checks_per_second: float) -> dict[str, bool]:
+    slowest_request = max(phase.slowest_request_seconds for phase in stats.phases_with_user)
+    normal_cores = stats.steady_state.cores
+    write_rate = stats.steady_state.bytes_per_second
+
+    return {
+        "every response arrives within 0.5 s": slowest_request < 0.5,
+        "the outage's onset at most triples CPU usage": stats.onset.cores <= 3 * normal_cores,
+        "a sustained outage adds at most 50% CPU": stats.sustained.cores <= 1.5 * normal_cores,
+        "a healthy check writes at most 600 bytes": write_rate <= 600 * checks_per_second,
+    }
 
 
 def run(
@@ -145,105 +287,14 @@ def run(
         replicas = start_replicas(
             installation, replica_count, {"log.level": PROFILE_LOG_LEVEL} if is_profiled else {}
         )
-        api = installation.api
         notifications = start_workload(installation, addresses, monitor_count, interval)
-        meter = PhaseMeter(
-            installation,
-            postgres_url,
-            replicas,
-            notifications,
-            TransactionProfile([replica.log for replica in replicas]) if is_profiled else None,
-        )
+        profile = TransactionProfile([replica.log for replica in replicas]) if is_profiled else None
+        meter = PhaseMeter(installation, postgres_url, replicas, notifications, profile)
 
-        def was_notified(name: str) -> bool:
-            return any(f'"{name}'.encode() in notification for notification in notifications)
+        warm_up(meter, interval)
+        stats = measure_outage(meter, interval)
+        goals = general_goals(meter, stats, monitor_count)
+        if monitor_count <= MAX_MONITORS_FOR_STRICT_GOALS:
+            goals |= efficiency_goals(stats, len(REGIONS) * monitor_count / interval)
 
-        def all_incidents_resolved() -> bool:
-            return not api.call("GET", "incidents?state=unresolved&limit=1")["items"]
-
-        def has_caught_up() -> bool:
-            return (
-                meter.lag_seconds() < MAX_LAG_SECONDS
-                and all_incidents_resolved()
-                and not api.call("GET", UNKNOWN_MONITORS_PATH)["items"]
-            )
-
-        meter.measure_phase(
-            "start",
-            10 * interval,
-            simulate_user=False,
-            until=lambda: not api.call("GET", UNKNOWN_MONITORS_PATH)["items"],
-            poll_interval=5,
-        )
-        meter.measure_phase("all regions begin", WARM_UP_SECONDS, simulate_user=False)
-        meter.measure_phase(
-            "first records",
-            max(START_DEADLINE, 2 * interval),
-            simulate_user=False,
-            until=lambda: is_steady_state(installation),
-            poll_interval=2,
-        )
-
-        steady_state = meter.measure_phase("rest", MEASUREMENT_SECONDS, simulate_user=False)
-        (installation.folder / "odd").touch()
-        onset = meter.measure_phase("outage begins", interval + 15)
-        (installation.folder / "unrelated").touch()
-
-        unrelated_alert = meter.measure_phase(
-            "unrelated alert", 100, simulate_user=False, until=lambda: was_notified("unrelated")
-        )
-        same_channel_alert = meter.measure_phase(
-            "and on the storm's channel",
-            100,
-            simulate_user=False,
-            until=lambda: was_notified("beside"),
-        )
-        settling = meter.measure_phase(
-            "outage settles",
-            SETTLE_SECONDS + interval - unrelated_alert.seconds - same_channel_alert.seconds,
-        )
-        sustained = meter.measure_phase("outage lasts", MEASUREMENT_SECONDS, simulate_user=False)
-        down_count = query_int(installation, DOWN_MONITORS_SQL)
-        for name in ("odd", "unrelated"):
-            (installation.folder / name).unlink()
-
-        recovery = meter.measure_phase("recovery", 3 * interval + 30, until=all_incidents_resolved)
-        is_resolved = all_incidents_resolved()
-        meter.measure_phase(
-            "catching up", 10 * interval, simulate_user=False, until=has_caught_up, poll_interval=5
-        )
-        max_megabytes = 300 if monitor_count <= 10_000 else 1_024
-        goals = {
-            f"each failing monitor is down, not {down_count}": down_count == monitor_count // 2 + 2,
-            "no notification names a healthy monitor": not was_notified("even-"),
-            "everything resolves": is_resolved,
-            "the control plane catches up": has_caught_up(),
-            "unrelated outages are notified within 30 s": unrelated_alert.seconds
-            + same_channel_alert.seconds
-            < 30,
-            f"memory stays under {max_megabytes} MB": max(meter.peak_megabytes()) < max_megabytes,
-            "results are at most 60 s behind": max(
-                phase.lag_seconds
-                for phase in (onset, unrelated_alert, settling, sustained, recovery)
-            )
-            <= 60,
-            "the board's first page comes within 1 s": max(
-                phase.first_page_seconds for phase in (onset, settling, recovery)
-            )
-            < 1,
-        }
-
-        if monitor_count <= 10_000:
-            goals |= {
-                "every answer comes within 0.5 s": max(
-                    phase.slowest_request_seconds for phase in (onset, settling, recovery)
-                )
-                < 0.5,
-                "the beginning of an outage costs at most 3 times the CPU of rest": onset.cores
-                <= 3 * steady_state.cores,
-                "a lasting outage costs at most 1.5 times the CPU of rest": sustained.cores
-                <= 1.5 * steady_state.cores,
-                "a check at rest writes at most 600 bytes": steady_state.bytes_per_second
-                <= 600 * len(REGIONS) * monitor_count / interval,
-            }
     return [goal for goal, is_met in goals.items() if not is_met]

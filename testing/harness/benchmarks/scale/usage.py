@@ -36,11 +36,10 @@ def read_proc_stat(pid: str) -> list[str]:
 def postgres_pids(postgres_url: str | None) -> Iterator[str]:
     """Yields the PIDs of a local PostgreSQL server and its child processes."""
     if postgres_url is not None:
-        postmaster_pid = read_proc_stat(
-            query(
-                postgres_url, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
-            )
-        )[1]
+        checkpointer_pid = query(
+            postgres_url, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+        )
+        postmaster_pid = read_proc_stat(checkpointer_pid)[1]
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with suppress(OSError):
                 if postmaster_pid in (pid, read_proc_stat(pid)[1]):

@@ -53,7 +53,10 @@ def find_problems(truth: GroundTruth, answers: Answers, alerts: Sequence[Alert])
                     alert.is_critical and alert.closed_at > outage.span.end - truth.tolerance
                     for alert in service_alerts
                 ):
-                    yield f"{service} held no critical alert for the outage from {outage.span.text(truth.span.start)}"
+                    yield (
+                        f"{service} held no critical alert for the outage from "
+                        f"{outage.span.text(truth.span.start)}"
+                    )
 
     resolved_ids = {
         incident.id

@@ -16,7 +16,10 @@ def check_state_durations(truth: GroundTruth, answers: Answers) -> Iterator[str]
             expected = time_in(state, truth.history, section.span)
             reported = section.seconds[state]
             if expected.error(reported) > truth.tolerance:
-                yield f"{section.span.text(truth.span.start)} has {reported:.1f} s {state} instead of {expected}"
+                yield (
+                    f"{section.span.text(truth.span.start)} has {reported:.1f} s {state} "
+                    f"instead of {expected}"
+                )
 
 
 def check_no_spurious_state(truth: GroundTruth, answers: Answers) -> Iterator[str]:

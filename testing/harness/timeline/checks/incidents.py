@@ -44,7 +44,10 @@ def check_one_incident_per_outage(truth: GroundTruth, answers: Answers) -> Itera
         elif outage.length.error(incidents[0].span.length) > max(
             truth.tolerance, closing_delay(truth, incidents[0])
         ):
-            yield f"the incident of {name} lasts {incidents[0].span.length:.1f} s instead of {outage.length}"
+            yield (
+                f"the incident of {name} lasts {incidents[0].span.length:.1f} s "
+                f"instead of {outage.length}"
+            )
 
 
 def check_no_spurious_incident(truth: GroundTruth, answers: Answers) -> Iterator[str]:
@@ -53,7 +56,10 @@ def check_no_spurious_incident(truth: GroundTruth, answers: Answers) -> Iterator
         if incident.verdict == "down" and not any(
             tolerance_span.overlap(outage.span) for outage in truth.outages
         ):
-            yield f"the monitor was not down during the incident from {incident.span.text(truth.span.start)}"
+            yield (
+                "the monitor was not down during the incident from "
+                f"{incident.span.text(truth.span.start)}"
+            )
 
 
 def check_duration_matches_history(truth: GroundTruth, answers: Answers) -> Iterator[str]:
@@ -79,4 +85,7 @@ def check_duration_matches_history(truth: GroundTruth, answers: Answers) -> Iter
             if abs(length - down) > CONSISTENCY_TOLERANCE + sum(
                 closing_delay(truth, incident) for [incident] in incidents_by_outage
             ):
-                yield f"{section.span.text(truth.span.start)} has {down:.2f} s down, and incidents of {length:.2f} s"
+                yield (
+                    f"{section.span.text(truth.span.start)} has {down:.2f} s down, "
+                    f"and incidents of {length:.2f} s"
+                )

@@ -75,7 +75,9 @@ def check_outage_notifications(
     elif [
         (notification.type, notification.opening_included) for notification in for_incident
     ] not in VALID_SEQUENCES:
-        yield f"has the notifications {', '.join(notification.type for notification in for_incident)}"
+        yield (
+            f"has the notifications {', '.join(notification.type for notification in for_incident)}"
+        )
     else:
         recovery = for_incident[-1]
         # Pausing closes an incident immediately. If results are still in transit, the notification
@@ -94,7 +96,7 @@ def check_outage_notifications(
 
 
 def was_alert_dropped(truth: GroundTruth, outage: Outage, timeline: list[str]) -> bool:
-    """Returns whether the alert was rightly dropped because the outage ended within the group wait."""
+    """Returns whether the alert was dropped because the outage ended within the group wait."""
     is_short = (
         outage.length.least
         < max(truth.interval, MIN_NOTIFIED_OUTAGE) + CONSISTENCY_TOLERANCE + truth.stalled_seconds

@@ -20,9 +20,7 @@ def exceeds_tolerance(truth: GroundTruth, expected: Bounds, reported: float) -> 
 
 
 def lost_seconds(truth: GroundTruth) -> float:
-    """Returns how much history may be missing if the monitor was deleted before its backlog
-    arrived.
-    """
+    """Returns the history that may be lost by deleting the monitor before its backlog arrives."""
     if not truth.results_may_be_lost(truth.span):
         return 0.0
     return truth.log.revisions[-1].api_call.end - truth.installation.downtimes[0].start
@@ -33,7 +31,10 @@ def check_state_durations(truth: GroundTruth, answers: Answers) -> Iterator[str]
         yield "the report lacks the monitor"
         return
     if answers.report.is_deleted != truth.log.deleted:
-        yield f"the report says that the monitor {'is deleted' if answers.report.is_deleted else 'exists'}"
+        yield (
+            "the report says that the monitor "
+            f"{'is deleted' if answers.report.is_deleted else 'exists'}"
+        )
 
     seconds = answers.report.time.seconds
     uptime = answers.report.time.uptime
@@ -51,7 +52,10 @@ def check_state_durations(truth: GroundTruth, answers: Answers) -> Iterator[str]
     if (uptime is None) != (monitored_seconds == 0) or abs(
         (uptime or 0) * monitored_seconds - available_seconds
     ) > UPTIME_ROUNDING_ERROR * monitored_seconds:
-        yield f"the report has an uptime of {uptime} for {available_seconds:.3f} good seconds of {monitored_seconds:.3f}"
+        yield (
+            f"the report has an uptime of {uptime} for {available_seconds:.3f} good seconds of "
+            f"{monitored_seconds:.3f}"
+        )
 
 
 def check_listed_outages(truth: GroundTruth, answers: Answers) -> Iterator[str]:
@@ -66,11 +70,17 @@ def check_listed_outages(truth: GroundTruth, answers: Answers) -> Iterator[str]:
             and outage.has_clear_bounds
             and (len(matches) > 1 or outage.length.error(matches[0].length) > truth.tolerance)
         ):
-            yield f"the report lists {name} as {', '.join(span.text(truth.span.start) for span in matches)}"
+            yield (
+                f"the report lists {name} as "
+                f"{', '.join(span.text(truth.span.start) for span in matches)}"
+            )
 
     for span in listed_outages:
         if not any(span.widened(truth.tolerance).overlap(outage.span) for outage in truth.outages):
-            yield f"the monitor was not down during the report's outage from {span.text(truth.span.start)}"
+            yield (
+                "the monitor was not down during the report's outage from "
+                f"{span.text(truth.span.start)}"
+            )
 
 
 def check_slo_downtime(truth: GroundTruth, answers: Answers) -> Iterator[str]:
@@ -82,7 +92,10 @@ def check_slo_downtime(truth: GroundTruth, answers: Answers) -> Iterator[str]:
     if exceeds_tolerance(truth, expected, reported):
         yield f"the objective has {reported:.1f} s of bad time instead of {expected}"
     if abs(reported - (down := answers.report.time.seconds["down"])) > CONSISTENCY_TOLERANCE:
-        yield f"the objective has {reported:.2f} s of bad time, and its monitor was down for {down:.2f} s"
+        yield (
+            f"the objective has {reported:.2f} s of bad time, "
+            f"and its monitor was down for {down:.2f} s"
+        )
 
 
 def check_paused_slo_not_met(truth: GroundTruth, answers: Answers) -> Iterator[str]:
