@@ -4,7 +4,7 @@ import { mayCreate } from "./api/me";
 import { chooseNone } from "./parts/bulk";
 import { finding, isFindKey } from "./parts/find";
 import { helping } from "./parts/keys-help";
-import { PLACES } from "./places";
+import { PLACES } from "./page-shortcuts";
 import { go } from "./routes";
 
 const STORE = "hyperverge-letters";

@@ -1,7 +1,7 @@
 // Addresses of pages. Each page, filter and time has one, so that a link shows a colleague the same.
 import { signal } from "@preact/signals";
 import { BASE_PATH } from "./base";
-import { fieldName, showTarget } from "./target";
+import { fieldName, showTarget } from "./scroll-to-anchor";
 
 const ROOT = `${BASE_PATH}/ui`;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { NO_OPTIONS, filesOf, optionsOf } = (await runnerImport("./src/import-request.ts")).module;
+const { NO_OPTIONS, filesOf, optionsOf } = (await runnerImport("./src/import/request.ts")).module;
 const draft = (format, fields) => ({ ...NO_OPTIONS, format, files: [], variables: {}, ...fields });
 const [collection, environment] = ["shop.json", "production.json"].map(
   (name) => new File(["{}"], name),

@@ -6,7 +6,7 @@ import { runnerImport } from "vite";
 
 const load = async (file) => (await runnerImport(`./src/${file}.ts`)).module;
 const [{ render }, { manualAddress }, { HELP, helpAddress }] = await Promise.all(
-  ["manual/render", "manual/address", "manual/help"].map(load),
+  ["manual/render", "manual/path", "manual/help"].map(load),
 );
 
 const DOCS = "../../docs";

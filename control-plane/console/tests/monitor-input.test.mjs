@@ -3,12 +3,12 @@ import { test } from "node:test";
 import { runnerImport } from "vite";
 
 const load = async (name) => (await runnerImport(`./src/monitor-form/${name}.ts`)).module;
-const { freeName, suggestedName, wholeTarget, withBody } = await load("ordinary");
+const { freeName, suggestedName, wholeTarget, withBody } = await load("normalise");
 const { readConnection } = await load("connection-string");
-const { wholeLabel } = await load("../choices");
-const { hasLongTimeout, withoutJobs } = await load("../bulk-change");
+const { wholeLabel } = await load("../parts/picker-input");
+const { hasLongTimeout, withoutJobs } = await load("../dashboard/bulk-interval");
 const { read, write } = await load("text");
-const { bodyValues, factValues } = await load("values");
+const { bodyValues, factValues } = await load("response-values");
 
 test("a target gets its scheme or port, and a whole one stays", () => {
   for (const [kind, typed, whole] of [

@@ -6,7 +6,7 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { duration, milliseconds, span } = (await runnerImport("./src/time.ts")).module;
-const { mailAddresses } = (await runnerImport("./src/choices.ts")).module;
+const { mailAddresses } = (await runnerImport("./src/parts/picker-input.ts")).module;
 const { ruleSentence, sentence } = (await runnerImport("./src/errors.ts")).module;
 
 const sources = readdirSync("src", { recursive: true }).filter(

@@ -5,14 +5,14 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { cellOf, changeNote, isOdd, mostUnusual, presentOf } = (
-  await runnerImport("./src/comparison.ts")
+  await runnerImport("./src/regions/grading.ts")
 ).module;
 const { incidentBadge, incidentState, otherReasons, reportsDuring } = (
-  await runnerImport("./src/incident.ts")
+  await runnerImport("./src/incidents/summary.ts")
 ).module;
-const { around, between, rangeOf } = (await runnerImport("./src/range.ts")).module;
-const { SIZE, scaleOf } = (await runnerImport("./src/scale.ts")).module;
-const { standing } = (await runnerImport("./src/standing.ts")).module;
+const { around, between, rangeOf } = (await runnerImport("./src/charts/time-range.ts")).module;
+const { SIZE, scaleOf } = (await runnerImport("./src/charts/scale.ts")).module;
+const { standing } = (await runnerImport("./src/monitors/status-text.ts")).module;
 const { exactMillis } = (await runnerImport("./src/time.ts")).module;
 
 const NOW = 452_000;

@@ -5,7 +5,7 @@ import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { budgetBadge, budgetText, byBudget, exactPercent } = (
-  await runnerImport("./src/reports/budget.ts")
+  await runnerImport("./src/slos/budget.ts")
 ).module;
 const { periodQuery, recentMonths } = (await runnerImport("./src/reports/period.ts")).module;
 

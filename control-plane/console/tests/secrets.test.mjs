@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { draftOf, matches, newSecret, secretChange } = (await runnerImport("./src/secrets.ts"))
+const { draftOf, matches, newSecret, secretChange } = (await runnerImport("./src/secrets/draft.ts"))
   .module;
 const MANAGED = { name: "SHOP", hosts: ["a.test", "b.test"], source: "vault:shop#token" };
 

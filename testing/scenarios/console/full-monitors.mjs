@@ -9,7 +9,7 @@ const { runnerImport } = await import(createRequire(join(MODULES, "x.js")).resol
 const importFormModule = async (file) =>
   (await runnerImport(join(MODULES, "src/monitor-form", file), { root: MODULES })).module;
 export const { SECTIONS } = await importFormModule("fields/index.ts");
-const { getOption, isOf, setOption } = await importFormModule("option.ts");
+const { getOption, isOf, setOption } = await importFormModule("field.ts");
 const { exampleOf, read, write } = await importFormModule("text.ts");
 
 const pem = execFileSync(

@@ -1,5 +1,5 @@
 // One change for many monitors.
-import { hasLongTimeout, withoutJobs } from "../bulk-change";
+import { hasLongTimeout, withoutJobs } from "../dashboard/bulk-interval";
 import { plural } from "../time";
 import { askNow, live } from "./board";
 import { answer, api } from "./client";

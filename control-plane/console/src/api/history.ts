@@ -1,6 +1,6 @@
 // Uptime of the monitors that are in sight. It is asked for again when it is old, or when a verdict changes.
 import { signal } from "@preact/signals";
-import { type Asked, isDue } from "../uptime";
+import { type Asked, isDue } from "../dashboard/uptime-cache";
 import { answer, api } from "./client";
 import type { BoardItem, MonitorHistory } from "./types";
 

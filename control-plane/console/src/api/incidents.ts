@@ -1,7 +1,7 @@
 // The open incidents, one per cause. They are loaded once for the navigation and the dashboard.
 import { createContext } from "preact";
 import { useContext, useRef } from "preact/hooks";
-import { sharedCause } from "../incident";
+import { sharedCause } from "../incidents/summary";
 import { type Loaded, all, useLoad, useRead } from "./load";
 import type { Incident, PageIncident } from "./types";
 

@@ -1,6 +1,6 @@
 // The signed-in person. Their role decides which buttons the console shows.
 import { effect, signal } from "@preact/signals";
-import { type Team, canEdit, isTeamEditor } from "../teams";
+import { type Team, canEdit, isTeamEditor } from "../auth/teams";
 import { answer, api, expired, signedIn } from "./client";
 import { type Me, type Role, roleValues } from "./types";
 

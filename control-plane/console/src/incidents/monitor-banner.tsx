@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { useLoad } from "../api/load";
-import { TroubleLine } from "../overview/situation";
-import { incidentTrouble } from "../overview/troubles";
+import { TroubleLine } from "../dashboard/status-banners";
+import { incidentTrouble } from "../dashboard/problems";
 
 const REFRESH_SECONDS = 5;
 

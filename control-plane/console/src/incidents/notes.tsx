@@ -7,8 +7,8 @@ import { mayEdit } from "../api/me";
 import { Action } from "../parts/form";
 import { Card } from "../parts/page";
 import { Time } from "../parts/time";
-import type { Team } from "../teams";
-import "./decisions.css";
+import type { Team } from "../auth/teams";
+import "./timeline.css";
 
 export function Notes({ id, team }: { id: string; team: Team }): JSX.Element {
   const { data, reload } = useLoad("/incidents/{id}/comments", { path: { id } }, 10);

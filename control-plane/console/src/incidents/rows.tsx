@@ -14,10 +14,10 @@ import {
   incidentState,
   notificationState,
   sharedCause,
-} from "../incident";
+} from "./summary";
 import { Glyph } from "../parts/glyph";
 import { Nothing } from "../parts/page";
-import { RegionLink } from "../parts/region-link";
+import { RegionLink } from "./region-link";
 import { href } from "../routes";
 import { clock, lasted, plural, stamp } from "../time";
 import { abbreviateNames, subjectName } from "../words";

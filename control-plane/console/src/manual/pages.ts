@@ -1,6 +1,6 @@
 // The pages of the manual, by their address. The text of each loads when it is shown.
 import { BASE_PATH } from "../base";
-import { manualAddress } from "./address";
+import { manualAddress } from "./path";
 import type { Outline } from "./render";
 
 export interface ManualPage extends Outline {

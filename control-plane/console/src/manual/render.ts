@@ -1,7 +1,7 @@
 // Turns a page of docs/ into HTML. It runs during the build, so no browser loads the Markdown library.
 import Slugger from "github-slugger";
 import MarkdownIt, { type Token } from "markdown-it";
-import { manualAddress } from "./address.ts";
+import { manualAddress } from "./path.ts";
 
 export interface Heading {
   level: number;

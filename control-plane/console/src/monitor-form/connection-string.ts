@@ -1,7 +1,7 @@
 // Reads the connection string of a database into the fields of a monitor.
 import type { Kind } from "../api/types";
 import { withKind } from "./fields";
-import { type Spec, withValue } from "./option";
+import { type Spec, withValue } from "./field";
 
 const KINDS = new Map<string, Kind>([
   ["postgres", "postgres"],

@@ -2,8 +2,8 @@
 import type { ComponentChildren, JSX } from "preact";
 import { ruleSentence } from "../errors";
 import { Hint, type Problems } from "../parts/form";
-import { useReveal } from "../parts/reveal";
-import type { Option, Scope } from "./option";
+import { useReveal } from "../parts/scroll-to-error";
+import type { Option, Scope } from "./field";
 
 export interface ControlProps {
   option: Option;

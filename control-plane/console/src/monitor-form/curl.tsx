@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { Action, Field } from "../parts/form";
-import type { Spec } from "./option";
+import type { Spec } from "./field";
 
 interface FromCurlProps {
   spec: Spec;

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { Kind } from "../api/types";
 import { type Problems, ruleOf } from "../parts/form";
-import { ChannelPicker, LabelPicker, MonitorPicker } from "../parts/pickers";
-import { SecretHint } from "../parts/secret-hint";
+import { ChannelPicker, LabelPicker, MonitorPicker } from "../parts/resource-pickers";
+import { SecretHint } from "../secrets/secret-input";
 import { linkedField } from "../routes";
-import { Select, Several, Switch } from "./choices";
+import { Select, Several, Switch } from "./choice-controls";
 import type { ControlProps } from "./control";
 import { REGIONS } from "./fields/policy";
 import {
@@ -18,11 +18,11 @@ import {
   isUsed,
   setOption,
   shownOptions,
-} from "./option";
-import { QuorumNote, Regions } from "./regions";
-import { Rows } from "./rows";
-import { Steps } from "./steps";
-import { Typed } from "./typed";
+} from "./field";
+import { QuorumNote, Regions } from "./regions-control";
+import { Rows } from "./rows-control";
+import { Steps } from "./steps-control";
+import { Typed } from "./text-control";
 import "./form.css";
 
 interface ScopeProps {

@@ -1,5 +1,5 @@
 // What the text of a control means, and the text of a value.
-import type { Option, Shape } from "./option";
+import type { Option, Shape } from "./field";
 
 const ESCAPES: Record<string, string> = { r: "\r", n: "\n", t: "\t", "\\": "\\" };
 

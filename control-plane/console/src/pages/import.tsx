@@ -4,14 +4,14 @@ import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { defaultTeam, mayCreate, me } from "../api/me";
 import { type ImportFormat, type ImportResult, importFormatValues } from "../api/types";
-import { type ImportDraft, NO_OPTIONS, requestOf } from "../import-request";
+import { type ImportDraft, NO_OPTIONS, requestOf } from "../import/request";
 import { Field, Form } from "../parts/form";
-import { ImportOptions } from "../parts/import-options";
-import { ImportPreview } from "../parts/import-preview";
-import { AllowedWrites, MissingValues } from "../parts/import-report";
+import { ImportOptions } from "../import/options";
+import { ImportPreview } from "../import/preview";
+import { AllowedWrites, MissingValues } from "../import/report";
 import { SelectField } from "../parts/inputs";
 import { Card, Nothing, Page } from "../parts/page";
-import { SecretInput } from "../parts/secret-hint";
+import { SecretInput } from "../secrets/secret-input";
 
 const FORMATS: Record<ImportFormat, string> = {
   "uptime-kuma": "Uptime Kuma: kuma.db or a JSON backup",

@@ -2,21 +2,21 @@
 import type { JSX } from "preact";
 import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
-import { incidentBadge, incidentState, isOfJob } from "../incident";
-import { Decisions } from "../incidents/decisions";
+import { incidentBadge, incidentState, isOfJob } from "../incidents/summary";
+import { Decisions } from "../incidents/timeline";
 import { Flapping } from "../incidents/flapping";
 import { Headline } from "../incidents/headline";
-import { Lanes } from "../incidents/lanes";
+import { Lanes } from "../incidents/region-timeline";
 import { Notes } from "../incidents/notes";
 import { OnCall } from "../incidents/on-call";
-import { Evidence } from "../parts/evidence";
+import { Evidence } from "../incidents/evidence";
 import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
-import { IncidentPost } from "../parts/incident-post";
-import { JobEvidence } from "../parts/job-reports";
+import { IncidentPost } from "../status-pages/incident-post";
+import { JobEvidence } from "../monitors/heartbeat-pings";
 import { Notified } from "../parts/notified";
 import { Nothing, Page } from "../parts/page";
-import { IncidentPaths } from "../parts/paths";
+import { IncidentPaths } from "../monitors/traceroute";
 import { save } from "../save";
 import { subjectName } from "../words";
 

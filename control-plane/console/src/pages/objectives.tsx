@@ -4,10 +4,10 @@ import { useEffect, useState } from "preact/hooks";
 import { useAll } from "../api/load";
 import { mayCreate } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
-import { byBudget } from "../reports/budget";
-import { ObjectiveForm } from "../reports/objective-form";
-import { ObjectiveLine } from "../reports/objective-line";
-import { selectionText } from "../reports/selection";
+import { byBudget } from "../slos/budget";
+import { ObjectiveForm } from "../slos/objective-form";
+import { ObjectiveLine } from "../slos/objective-row";
+import { selectionText } from "../parts/monitor-selection";
 import { narrow, query } from "../routes";
 
 const RELOAD_SECONDS = 15;

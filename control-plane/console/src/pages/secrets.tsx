@@ -1,13 +1,13 @@
 // Named secrets, which monitors and channels share.
 import type { JSX } from "preact";
-import { isAdmin } from "../access";
+import { isAdmin } from "../auth/permissions";
 import { useSecrets } from "../api/secrets";
 import { me as signedInPerson } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
-import { NewSecret } from "../parts/secret-forms";
-import { SecretLine } from "../parts/secret-line";
+import { NewSecret } from "../secrets/secret-forms";
+import { SecretLine } from "../secrets/secret-row";
 import { narrow, query } from "../routes";
-import { matches, reference } from "../secrets";
+import { matches, reference } from "../secrets/draft";
 
 export function Secrets(): JSX.Element {
   const { data, error, reload } = useSecrets(15);

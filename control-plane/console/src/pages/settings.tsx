@@ -1,20 +1,20 @@
 // The own account, people and their programs, who changed what, and the installation's disk.
 import type { JSX } from "preact";
-import { isAdmin } from "../access";
+import { isAdmin } from "../auth/permissions";
 import { signOut } from "../api/client";
 import { useLoad } from "../api/load";
 import { reloadMe, me as signedInPerson } from "../api/me";
-import { colours } from "../colours";
+import { colours } from "../settings/colour-scheme";
 import { letters } from "../keys";
 import { Account } from "../parts/account";
 import { AuditLog } from "../parts/audit-log";
 import { Action, Tabs } from "../parts/form";
-import { Organisation, TwoFactorPolicy } from "../parts/organisation";
+import { Organisation, TwoFactorPolicy } from "../settings/organisation";
 import { Card, Page } from "../parts/page";
 import { People } from "../parts/people";
-import { Readiness } from "../parts/readiness";
-import { Smtp } from "../parts/smtp";
-import { Sources } from "../parts/sources";
+import { Readiness } from "../settings/readiness";
+import { Smtp } from "../settings/smtp";
+import { Sources } from "../settings/sources";
 import { ApiTokens } from "../parts/tokens";
 import { narrow, query } from "../routes";
 import { bytes, showUtc, utc } from "../time";

@@ -1,17 +1,17 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { asksForPassword } from "../access";
+import { asksForPassword } from "../auth/permissions";
 import { Refused, api, join, register, signIn } from "../api/client";
 import { useLoad } from "../api/load";
 import type { SignInMethods } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
-import { Invitation } from "../parts/invitation";
+import { Invitation } from "../auth/invitation";
 import { Undo, did } from "../parts/undo";
 import { go, href, path, query } from "../routes";
 import { BASE_PATH } from "../base";
-import { typedCode } from "../setup-code";
-import { rememberPage } from "../sso-return";
-import { ownAgent, setupCode } from "../start/one-host";
+import { typedCode } from "../onboarding/setup-code";
+import { rememberPage } from "../auth/sso-return";
+import { ownAgent, setupCode } from "../onboarding/single-host";
 
 /** Enter presses the first button. */
 const WAYS_IN = [["login", "Sign in"], ["register", "Create account"]];

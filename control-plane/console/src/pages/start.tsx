@@ -7,11 +7,11 @@ import { may } from "../api/me";
 import type { ChannelTest } from "../api/types";
 import { Page } from "../parts/page";
 import { href } from "../routes";
-import { AgentStep } from "../start/agent";
-import { isStarting } from "../start/back";
-import { ChannelStep } from "../start/channel";
-import { TargetStep } from "../start/target";
-import "../start/start.css";
+import { AgentStep } from "../onboarding/agent-step";
+import { isStarting } from "../onboarding/continue-setup";
+import { ChannelStep } from "../onboarding/channel-step";
+import { TargetStep } from "../onboarding/monitor-step";
+import "../onboarding/onboarding.css";
 
 const REFRESH_SECONDS = 2;
 

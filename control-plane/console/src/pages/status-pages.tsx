@@ -11,7 +11,7 @@ import { Card, Nothing, Page } from "../parts/page";
 import { PageEditor } from "../parts/page-editor";
 import { StatusPosts } from "../parts/status-posts";
 import { href, linkedField, readdress } from "../routes";
-import { showTarget } from "../target";
+import { showTarget } from "../scroll-to-anchor";
 
 export function StatusPages(): JSX.Element {
   const { data, error, reload } = useAll("/status-pages", 10);

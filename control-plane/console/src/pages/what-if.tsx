@@ -6,7 +6,7 @@ import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Backtest, Monitor } from "../api/types";
 import { POLICY, REGIONS } from "../monitor-form/fields/policy";
-import { type Spec, fieldsOf, shownOptions, valueAt, withValue } from "../monitor-form/option";
+import { type Spec, fieldsOf, shownOptions, valueAt, withValue } from "../monitor-form/field";
 import { Sections } from "../monitor-form/sections";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";

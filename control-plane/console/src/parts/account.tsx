@@ -4,10 +4,10 @@ import { useState } from "preact/hooks";
 import { answer, api, byId, now, signOut } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Me, NewSecondFactor } from "../api/types";
-import { describeRole } from "../teams";
+import { describeRole } from "../auth/teams";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
-import { ProviderLink } from "./provider-link";
+import { ProviderLink } from "../auth/link-sso-account";
 import { Time } from "./time";
 import { did } from "./undo";
 

@@ -1,8 +1,8 @@
 // Which monitors a list shows, and in what order.
 import { useCallback, useRef, useState } from "preact/hooks";
 import type { BoardItem, RegionDifference } from "../api/types";
-import type { CauseLine } from "../overview/causes";
-import { compare, nameKey } from "../overview/sorting";
+import type { CauseLine } from "../dashboard/causes";
+import { compare, nameKey } from "../dashboard/sorting";
 import { ORDER, type State } from "../words";
 import { shownState, toState } from "./glyph";
 

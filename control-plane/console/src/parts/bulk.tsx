@@ -10,7 +10,7 @@ import type { BoardItem } from "../api/types";
 import { sentence } from "../errors";
 import { plural } from "../time";
 import { STATE } from "../words";
-import { ask } from "./ask";
+import { ask } from "./confirm-dialog";
 import { Action } from "./form";
 import { toState } from "./glyph";
 import { lazy } from "./lazy";
@@ -21,7 +21,7 @@ const CHECKED = 20;
 /** The question before deleting names as many monitors, and what refers to them. */
 const NAMED = 20;
 
-const BulkForm = lazy(async () => (await import("./bulk-form")).BulkForm);
+const BulkForm = lazy(async () => (await import("../dashboard/bulk-form")).BulkForm);
 
 export const chosen = signal<ReadonlySet<string>>(new Set());
 let last: string | null = null;

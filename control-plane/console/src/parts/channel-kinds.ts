@@ -1,6 +1,6 @@
 // Kinds of channels, and what each must know.
 import type { ChannelConfig, ChannelKind } from "../api/types";
-import { mailAddresses } from "../choices";
+import { mailAddresses } from "./picker-input";
 import type { Problems } from "./form";
 
 export const NAMES: Record<string, string> = {

@@ -8,7 +8,7 @@ import { firstResults } from "../api/results";
 import type { CheckResult } from "../api/types";
 import { clock, fullWithSeconds, millis, moment } from "../time";
 import { reason } from "../words";
-import { CheckFacts } from "./check-facts";
+import { CheckFacts } from "../monitors/check-details";
 import { Tabs } from "./form";
 import { Glyph, outcomeState } from "./glyph";
 import { Card, Nothing } from "./page";

@@ -7,7 +7,7 @@ import { mayEdit } from "../api/me";
 import type { DeadLetter } from "../api/types";
 import { sentence } from "../errors";
 import { href } from "../routes";
-import { type Team, channelTeam } from "../teams";
+import { type Team, channelTeam } from "../auth/teams";
 import { plural } from "../time";
 import { Action } from "./form";
 import { Glyph } from "./glyph";

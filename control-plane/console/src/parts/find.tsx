@@ -11,7 +11,7 @@ export const finding = signal(false);
 
 export const isFindKey = (event: KeyboardEvent): boolean => (event.ctrlKey || event.metaKey) && event.key.toLowerCase() === "k";
 
-const Results = lazy(async () => (await import("../find/results")).Results);
+const Results = lazy(async () => (await import("../search/results")).Results);
 
 const close = (): void => {
   finding.value = false;

@@ -5,9 +5,9 @@ import { Refused } from "../api/client";
 import { may, mayEdit } from "../api/me";
 import type { Role } from "../api/types";
 import { problemSentence, ruleSentence, sentence } from "../errors";
-import type { Team } from "../teams";
-import { ask } from "./ask";
-import { reveal, useReveal } from "./reveal";
+import type { Team } from "../auth/teams";
+import { ask } from "./confirm-dialog";
+import { reveal, useReveal } from "./scroll-to-error";
 
 const CHANGED_MEANWHILE = "Someone else changed this while you were editing. Cancel and reopen the form to load the latest version.";
 

@@ -4,9 +4,9 @@ import { api, byId } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Monitor } from "../api/types";
 import { full } from "../time";
-import { Command } from "./command";
+import { Command } from "./copyable-command";
 import { Action } from "./form";
-import { JobReports } from "./job-reports";
+import { JobReports } from "../monitors/heartbeat-pings";
 import { Card, Nothing } from "./page";
 
 /** The five fields of a crontab for an interval, as far as there are such. */

@@ -1,7 +1,7 @@
 // Which keys there are.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { PLACES } from "../places";
+import { PLACES } from "../page-shortcuts";
 import { Dialog } from "./dialog";
 import "./keys-help.css";
 

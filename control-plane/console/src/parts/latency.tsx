@@ -2,18 +2,18 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { now } from "../api/client";
-import { useComparison, useSeries } from "../api/ranged";
+import { useComparison, useSeries } from "../api/time-series";
 import type { RegionFigures, RegionSeries } from "../api/types";
-import { QUANTILES, type Quantile, mostUnusual } from "../comparison";
-import { type Range, around, periodOf } from "../range";
+import { QUANTILES, type Quantile, mostUnusual } from "../regions/grading";
+import { type Range, around, periodOf } from "../charts/time-range";
 import { narrow, query } from "../routes";
 import { exactMillis, fullWithSeconds, milliseconds } from "../time";
 import { Tabs } from "./form";
-import { PhasesChart, RegionsChart } from "./latency-charts";
+import { PhasesChart, RegionsChart } from "../charts/latency-charts";
 import { Card, Nothing } from "./page";
-import { RangePicker, showRange } from "./range-picker";
-import { RegionTable } from "./region-table";
-import { Slowdowns } from "./slowdowns";
+import { RangePicker, showRange } from "../charts/range-picker";
+import { RegionTable } from "../regions/region-table";
+import { Slowdowns } from "../monitors/slowdowns";
 
 const MOST_POINTS = 360;
 const QUANTILE_TABS = QUANTILES.map((word) => [word, word] as const);

@@ -5,11 +5,11 @@ import { newestChecks, statesOf, wantChecks } from "../api/checks";
 import { histories, wantHistory } from "../api/history";
 import { mayCreate, mayEdit, me } from "../api/me";
 import type { BoardItem } from "../api/types";
-import { MOST_BY_UPTIME, type Sorting, nextSorting } from "../overview/sorting";
+import { MOST_BY_UPTIME, type Sorting, nextSorting } from "../dashboard/sorting";
 import { href, narrow } from "../routes";
 import type { Line, Slow } from "./arrange";
 import { choose, chosen } from "./bulk";
-import { CauseRow, GroupRow, type Layout, Row, lasted } from "./matrix-row";
+import { CauseRow, GroupRow, type Layout, Row, lasted } from "../dashboard/monitor-row";
 import { useNarrow, useRows } from "./rows";
 import "./matrix.css";
 

@@ -18,7 +18,7 @@ import type { JSX } from "preact";
 import { useContext } from "preact/hooks";
 import { live, silentSince } from "../api/board";
 import { OpenIncidents } from "../api/incidents";
-import { incidentState } from "../incident";
+import { incidentState } from "../incidents/summary";
 import { href, path } from "../routes";
 import { plural, showUtc, utc } from "../time";
 import { finding } from "./find";

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Incident } from "../api/types";
-import { causeKey, sharedCause } from "../incident";
+import { causeKey, sharedCause } from "../incidents/summary";
 import { subjectName } from "../words";
 
 export function News({ incidents }: { incidents: Incident[] | undefined }): JSX.Element {

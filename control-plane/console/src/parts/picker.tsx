@@ -3,10 +3,10 @@ import Combobox from "@github/combobox-nav";
 import { X } from "lucide-preact";
 import type { JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Option, matching, named } from "../choices";
+import { type Option, matching, named } from "./picker-input";
 import { ruleSentence } from "../errors";
 import { type Problems, ruleOf } from "./form";
-import { useReveal } from "./reveal";
+import { useReveal } from "./scroll-to-error";
 
 const MAX_OFFERED = 50;
 

@@ -6,12 +6,12 @@ import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import { mayEdit } from "../api/me";
 import type { Incident, StatusPage, StatusPost } from "../api/types";
-import { COMPONENT_STATES, impactAfter, stateNames, stateOf } from "../posts";
+import { COMPONENT_STATES, impactAfter, stateNames, stateOf } from "../status-pages/posts";
 import { href } from "../routes";
 import { full } from "../time";
 import { Action } from "./form";
 import { Card, Nothing } from "./page";
-import { NewPost, NewUpdate, PostCorrection } from "./post-forms";
+import { NewPost, NewUpdate, PostCorrection } from "../status-pages/post-forms";
 
 const CANCELLATION = { state: "cancelled", text: "This maintenance has been cancelled." } as const;
 

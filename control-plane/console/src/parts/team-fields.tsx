@@ -1,7 +1,7 @@
 // Form fields for teams.
 import type { JSX } from "preact";
 import { me, usesTeams } from "../api/me";
-import { type Team, isTeamEditor } from "../teams";
+import { type Team, isTeamEditor } from "../auth/teams";
 import { SelectField } from "./inputs";
 import { Picker, type PickerProps } from "./picker";
 

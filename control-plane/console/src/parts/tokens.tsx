@@ -2,16 +2,16 @@
 import { SquareTerminal } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { mayTakeOver } from "../access";
+import { mayTakeOver } from "../auth/permissions";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { MadeApiToken, Me } from "../api/types";
 import { me as signedInPerson, reloadMe } from "../api/me";
-import { describeRole } from "../teams";
+import { describeRole } from "../auth/teams";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { RoleChoice, type RoleOption, TEAM_EDITOR, grantOf } from "./people";
-import { TakeOver } from "./person";
+import { TakeOver } from "../settings/user-details";
 import { TeamsPicker } from "./team-fields";
 import { Time } from "./time";
 

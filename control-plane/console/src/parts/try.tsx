@@ -5,14 +5,14 @@ import { STREAMED, answer, api, byId, lines } from "../api/client";
 import type { Check, CheckResult, MonitorSpec } from "../api/types";
 import { millis } from "../time";
 import { reason } from "../words";
-import { AllowTarget } from "./allow";
+import { AllowTarget } from "../regions/egress-help";
 import { Action, type Problems, problemsOf } from "./form";
 import { Glyph, toState } from "./glyph";
 import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
-import { reveal } from "./reveal";
-import { StepTimes } from "./step-times";
-import { TraceLink } from "./trace-link";
+import { reveal } from "./scroll-to-error";
+import { StepTimes } from "../monitors/step-times";
+import { TraceLink } from "../monitors/trace-link";
 
 const SAID: Record<string, string> = {
   up: "Test passed.",

@@ -1,7 +1,7 @@
 // What a report contains, whether it is shown or mailed.
 import type { JSX } from "preact";
 import { CheckField, TextField, ZoneField } from "../parts/inputs";
-import { type FieldsProps, type Selection, SelectionFields } from "./selection";
+import { type FieldsProps, type Selection, SelectionFields } from "../parts/monitor-selection";
 
 export interface Content extends Selection {
   title: string;

@@ -3,13 +3,13 @@ import type { JSX } from "preact";
 import { api, now } from "../api/client";
 import { defaultLabels, me } from "../api/me";
 import type { NewCorrection } from "../api/types";
-import { useDraft } from "../parts/draft";
+import { useDraft } from "../parts/use-draft";
 import { Form, Tabs } from "../parts/form";
 import { LOCAL_ZONE, TextField, TimeField, ZoneField } from "../parts/inputs";
-import { type Team, isTeamEditor } from "../teams";
+import { type Team, isTeamEditor } from "../auth/teams";
 import { utc } from "../time";
-import { instant, wallTime } from "../wall-time";
-import { type Selection, SelectionFields } from "./selection";
+import { instant, wallTime } from "../datetime-local";
+import { type Selection, SelectionFields } from "../parts/monitor-selection";
 
 const KINDS = [
   ["exclude", "Exclude a period"],

@@ -9,9 +9,9 @@ import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { lazy } from "../parts/lazy";
 import { Card, Nothing } from "../parts/page";
-import type { Team } from "../teams";
+import type { Team } from "../auth/teams";
 import { full, plural, span } from "../time";
-import { selectionText } from "./selection";
+import { selectionText } from "../parts/monitor-selection";
 
 const CorrectionForm = lazy(async () => (await import("./correction-form")).CorrectionForm);
 

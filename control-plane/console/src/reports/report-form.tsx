@@ -2,18 +2,18 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { now } from "../api/client";
-import { labelPair, labelTexts } from "../choices";
-import { useDraft } from "../parts/draft";
+import { labelPair, labelTexts } from "../parts/picker-input";
+import { useDraft } from "../parts/use-draft";
 import { Field, Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField } from "../parts/inputs";
 import { Card } from "../parts/page";
 import { narrow, query } from "../routes";
 import { utc } from "../time";
-import { wallTime } from "../wall-time";
+import { wallTime } from "../datetime-local";
 import { CONTENT_FIELDS, type Content, ContentFields, optionalTexts } from "./content-fields";
 import { type ReportPeriod, monthName, periodQuery, recentMonths } from "./period";
 import { type ReportPreview, ReportView, fetchPreview } from "./report-view";
-import type { FieldsProps } from "./selection";
+import type { FieldsProps } from "../parts/monitor-selection";
 
 type Choice = Content & ReportPeriod;
 

@@ -3,11 +3,11 @@ import type { JSX } from "preact";
 import { api, byId } from "../api/client";
 import { defaultLabels } from "../api/me";
 import { type NewReportSchedule, type ReportSchedule, calendarUnitValues } from "../api/types";
-import { mailAddresses } from "../choices";
-import { useDraft } from "../parts/draft";
+import { mailAddresses } from "../parts/picker-input";
+import { useDraft } from "../parts/use-draft";
 import { Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField, TextField } from "../parts/inputs";
-import { SourceNote } from "../parts/sources";
+import { SourceNote } from "../settings/sources";
 import { CONTENT_FIELDS, ContentFields, optionalTexts } from "./content-fields";
 
 export function ScheduleForm({

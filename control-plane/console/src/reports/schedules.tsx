@@ -13,7 +13,7 @@ import { Card, Nothing } from "../parts/page";
 import { full } from "../time";
 import type { State } from "../words";
 import { ScheduleForm } from "./schedule-form";
-import { selectionText } from "./selection";
+import { selectionText } from "../parts/monitor-selection";
 
 const RELOAD_SECONDS = 5;
 

@@ -4,12 +4,14 @@ const PATCHED = { reason: "The forms use PATCH." };
 const PAGE = {
   in: [
     "parts/page-editor.tsx",
-    "parts/page-content.tsx",
-    "parts/page-appearance.tsx",
-    "parts/page-access.tsx",
+    "status-pages/content-fields.tsx",
+    "status-pages/appearance-fields.tsx",
+    "status-pages/access-fields.tsx",
   ],
 };
-const POST = { in: ["parts/post-forms.tsx", "parts/post-fields.tsx", "posts.ts"] };
+const POST = {
+  in: ["status-pages/post-forms.tsx", "status-pages/post-fields.tsx", "status-pages/posts.ts"],
+};
 
 export default {
   "GET /maintenance-windows/{id}": LISTED,
@@ -29,5 +31,5 @@ export default {
   NewStatusPost: POST,
   StatusPostChange: POST,
   NewStatusUpdate: POST,
-  NewMaintenanceWindow: { in: ["parts/suppression-form.tsx", "parts/repeats.tsx"] },
+  NewMaintenanceWindow: { in: ["maintenance/suppression-form.tsx", "maintenance/recurrence.tsx"] },
 };

@@ -1,6 +1,6 @@
 // The credentials of a monitor, or of a step.
-import { type Option, choicesOf, valueAt, withValue } from "../option";
-import { withScheme } from "../ordinary";
+import { type Option, choicesOf, valueAt, withValue } from "../field";
+import { withScheme } from "../normalise";
 
 const login = (scheme: string): Option[] => [
   { at: `${scheme}.username`, label: "Username", as: "text", isRequired: true },

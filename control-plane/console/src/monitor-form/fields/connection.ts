@@ -1,6 +1,6 @@
 // How a check reaches its target: addresses, proxy and TLS.
 import { familyValues, tlsVersionValues } from "../../api/types";
-import { type Option, type Spec, choicesOf, only, valueAt, withValue } from "../option";
+import { type Option, type Spec, choicesOf, only, valueAt, withValue } from "../field";
 import { CHECKED, OVER_HTTP, OVER_TLS } from "./kinds";
 
 function speaksTls({ kind = "http", tcp, tls, dns, login, grpc }: Spec): boolean {

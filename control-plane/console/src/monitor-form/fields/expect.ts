@@ -1,6 +1,6 @@
 // What an answer must be like.
 import { type Aspect, type Kind, aspectValues } from "../../api/types";
-import { type Option, choicesOf, only } from "../option";
+import { type Option, choicesOf, only } from "../field";
 import { withTls } from "./connection";
 import { CHECKED, EXAMPLES, OVER_TLS } from "./kinds";
 

@@ -12,8 +12,8 @@ import {
   only,
   setOption,
   withValue,
-} from "../option";
-import { suggestedName, wholeTarget, withScheme } from "../ordinary";
+} from "../field";
+import { suggestedName, wholeTarget, withScheme } from "../normalise";
 import { authOptions } from "./auth";
 import { NETWORK, TLS } from "./connection";
 import { DEGRADED, EXPIRY, MEASURED, MORE_EXPECTED, UP } from "./expect";

@@ -1,6 +1,6 @@
 // From where a monitor is checked, and when it counts as down.
 import { quorumOneOf0Values } from "../../api/types";
-import { type Scope, type Section, choicesOf, isScope, only, valueAt, withValue } from "../option";
+import { type Scope, type Section, choicesOf, isScope, only, valueAt, withValue } from "../field";
 import { CHECKED } from "./kinds";
 
 const QUORUMS = {

@@ -9,8 +9,8 @@ import {
   securityValues,
   startTlsValues,
 } from "../../api/types";
-import { type Option, type Scope, choicesOf, only, valueAt, withValue } from "../option";
-import { withBody, withScheme } from "../ordinary";
+import { type Option, type Scope, choicesOf, only, valueAt, withValue } from "../field";
+import { withBody, withScheme } from "../normalise";
 import { LOGIN } from "./kinds";
 import { DIALOGUE, FLOW, takesBody } from "./steps";
 

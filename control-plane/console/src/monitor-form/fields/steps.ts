@@ -1,6 +1,6 @@
 // The steps of a flow, and of a dialogue over TCP. The scope of these fields is `{ step }`.
 import { methodValues } from "../../api/types";
-import { type Option, type Scope, choicesOf, isScope, valueAt, withValue } from "../option";
+import { type Option, type Scope, choicesOf, isScope, valueAt, withValue } from "../field";
 import { authOptions } from "./auth";
 import { SCHEMA } from "./expect";
 

@@ -1,0 +1,23 @@
+// Returns to the requested page after single sign-on, which always redirects to the dashboard.
+import { signedIn } from "../api/client";
+import { href, path, query, readdress } from "../routes";
+
+const STORAGE_KEY = "hyperverge-return-to";
+
+export function rememberPage(): void {
+  // A retry after a failed sign-in keeps the page from the first attempt.
+  if (query.value.has("refused")) return;
+  // An invitation is used up by signing in.
+  sessionStorage.setItem(
+    STORAGE_KEY,
+    path.value === "/join" ? "/" : path.value + location.search + location.hash,
+  );
+}
+
+signedIn.subscribe((isSignedIn) => {
+  const page = sessionStorage.getItem(STORAGE_KEY);
+  if (!isSignedIn || page === null) return;
+
+  sessionStorage.removeItem(STORAGE_KEY);
+  if (path.peek() === "/") readdress(href(page));
+});

@@ -1,0 +1,38 @@
+// Which team a resource belongs to, and whether a user may change it. The API checks each request again.
+import type { Channel, Me } from "../api/types";
+
+/** A team's name. Anything else, including `*`, stands for the organisation. */
+export type Team = string | null | undefined;
+type Member = Pick<Me, "role" | "teams">;
+
+export const isTeamEditor = (user: Member | undefined): boolean =>
+  user?.role === "viewer" && Boolean(user.teams?.length);
+
+export const canEdit = (user: Member | undefined, team: Team): boolean =>
+  user !== undefined && (user.role !== "viewer" || Boolean(team && user.teams?.includes(team)));
+
+/** A default channel receives every team's alerts, so it belongs to the organisation. */
+export const channelTeam = (channel: Pick<Channel, "default" | "team"> | undefined): Team =>
+  channel?.default ? undefined : channel?.team;
+
+export const describeRole = (user: Member): string =>
+  isTeamEditor(user) ? `team editor for ${user.teams?.join(", ")}` : user.role;
+
+/** The path of the field that specifies the team, for each kind of resource in a configuration file. */
+const TEAM_FIELDS: Record<string, string[]> = {
+  Monitor: ["labels", "team"],
+  Channel: ["team"],
+  StatusPage: ["team"],
+  Route: ["match", "labels", "team"],
+  MaintenanceWindow: ["matchers", "labels", "team"],
+};
+
+function withDefault(value: unknown, [key, ...rest]: string[], team: string): unknown {
+  if (key === undefined) return value ?? team;
+  const fields = (value ?? {}) as Record<string, unknown>;
+  return { ...fields, [key]: withDefault(fields[key], rest, team) };
+}
+
+/** Assigns an imported resource to `team`, unless it specifies a team. */
+export const assignTeam = <T extends Record<string, unknown>>(resource: T, team: Team): T =>
+  team ? (withDefault(resource, TEAM_FIELDS[String(resource.kind)] ?? [], team) as T) : resource;

@@ -1,0 +1,145 @@
+// The import report, grouped by cause, and the form fields for the values and permissions that it asks for.
+import type { JSX } from "preact";
+import type { ImportCause, ImportEffect } from "../api/types";
+import type { ImportDraft } from "./request";
+import { CheckField, TextField } from "../parts/inputs";
+import { Card } from "../parts/page";
+
+const MAX_ENTRIES_SHOWN = 3;
+const SECTIONS: { effect: ImportEffect; title: string }[] = [
+  { effect: "allowed_write", title: "Writes sent on every check" },
+  { effect: "paused", title: "Paused, not fully converted" },
+  { effect: "warning", title: "Warnings" },
+  { effect: "omitted", title: "Not imported" },
+];
+
+const describe = ({ cause, detail }: ImportCause): string =>
+  detail ? `${cause} (${detail})` : cause;
+
+function abridge(entries: string[]): string {
+  const shown = entries.slice(0, MAX_ENTRIES_SHOWN).join(", ");
+  return entries.length > MAX_ENTRIES_SHOWN
+    ? `${shown} and ${entries.length - MAX_ENTRIES_SHOWN} more`
+    : shown;
+}
+
+function Cause({ item }: { item: ImportCause }): JSX.Element {
+  const text =
+    item.effect === "allowed_write"
+      ? describe(item)
+      : `${abridge(item.entries)}: ${describe(item)}`;
+  return (
+    <li class="message">
+      {item.entries.length > MAX_ENTRIES_SHOWN ? (
+        <details>
+          <summary>{text}</summary>
+          {item.entries.join(", ")}
+        </details>
+      ) : (
+        text
+      )}
+    </li>
+  );
+}
+
+function Section({ title, items }: { title: string; items: ImportCause[] }): JSX.Element | null {
+  if (items.length === 0) return null;
+  return (
+    <Card
+      title={title}
+      aside={
+        items.some(({ cause }) => cause.includes(" --")) && (
+          <small>You can set options such as --value in the form above.</small>
+        )
+      }
+    >
+      <ul>
+        {items.map((item) => (
+          <Cause key={item.cause} item={item} />
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+export const ImportReport = ({ report }: { report: ImportCause[] }): JSX.Element => (
+  <>
+    {SECTIONS.map(({ effect, title }) => (
+      <Section key={effect} title={title} items={report.filter((item) => item.effect === effect)} />
+    ))}
+  </>
+);
+
+interface PromptProps {
+  report: ImportCause[];
+  draft: ImportDraft;
+  change: (part: Partial<ImportDraft>) => void;
+}
+
+export function MissingValues({ report, draft, change }: PromptProps): JSX.Element | null {
+  const missing = new Map(
+    report
+      .filter(({ effect }) => effect === "missing_value")
+      .map(({ cause, entries }) => [cause, entries]),
+  );
+  const names = [...new Set([...missing.keys(), ...draft.requestedValues.keys()])].sort();
+  if (names.length === 0) return null;
+  return (
+    <>
+      {missing.size > 0 && (
+        <p class="hint caution" role="status">
+          Some requests need these values. Enter the ones that you know, then click Preview.
+        </p>
+      )}
+      <div class="columns">
+        {names.map((name) => (
+          <TextField
+            key={name}
+            label={name}
+            name="values"
+            hint={abridge(missing.get(name) ?? [])}
+            value={draft.requestedValues.get(name) ?? ""}
+            change={(value) =>
+              change({ requestedValues: new Map(draft.requestedValues).set(name, value) })
+            }
+          />
+        ))}
+      </div>
+    </>
+  );
+}
+
+export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Element | null {
+  const writes = report.filter(
+    ({ effect }) => effect === "blocked_write" || effect === "allowed_write",
+  );
+  if (writes.length === 0 || draft.hasAllMethods) return null;
+  const names = new Set(writes.map(({ cause }) => cause));
+  const label = (write: ImportCause): string => {
+    const reads = write.entries.filter((entry) => !names.has(entry));
+    return reads.length > 0 ? `${describe(write)}, needed by ${abridge(reads)}` : describe(write);
+  };
+  const toggle = (name: string, isOn: boolean): void =>
+    change({
+      allowedWrites: isOn
+        ? [...draft.allowedWrites, name]
+        : draft.allowedWrites.filter((other) => other !== name),
+    });
+  return (
+    <fieldset class="check-group">
+      <legend>Allowed writes</legend>
+      <p class="hint">
+        These requests may change data, so their monitors are paused. Select the ones that are safe
+        to send on every check, then click Preview.
+      </p>
+      {writes.map((write) => (
+        <CheckField
+          key={write.cause}
+          label={label(write)}
+          value={draft.allowedWrites.includes(write.cause)}
+          change={(isOn) => toggle(write.cause, isOn)}
+        />
+      ))}
+    </fieldset>
+  );
+}

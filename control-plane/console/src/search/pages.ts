@@ -1,0 +1,89 @@
+// The pages of the console, and the words that people type for them.
+import type { Role } from "../api/types";
+import { NAMES } from "../parts/channel-kinds";
+import { PLACES } from "../page-shortcuts";
+import type { Entry } from "./rank";
+
+const KEYWORDS: Record<(typeof PLACES)[number][2], string> = {
+  "/": "monitor, check, checks, home, dashboard, overview, uptime, bulk edit",
+  "/incidents":
+    "incident, outage, outages, downtime, acknowledge, ack, post-mortem, postmortem, history",
+  "/regions": "region, compare, compare regions, location, locations, latency",
+  "/objectives": "SLO, SLA, objective, objectives, error budget, burn rate",
+  "/reports": "report, availability, CSV, PDF, export",
+  "/notifications": `notification, alert, alerts, alerting, channel, channels, route, routes, on-call, integration, integrations, dead letters, failed notifications, message template, email, mail, Teams, SMS, Twilio, Opsgenie, ${Object.values(NAMES).join(", ")}`,
+  "/maintenance":
+    "silence, silences, mute, snooze, suppress, window, maintenance window, planned work, scheduled maintenance, scheduled downtime",
+  "/status-pages": "status, status page, statuspage, public page, component, badge, RSS",
+  "/secrets": "secret, credential, credentials, variable, variables, vault",
+  "/settings": "account, profile, preferences, sign out, log out, logout",
+  "/manual": "help, docs, documentation, guide",
+};
+
+/** Pages that only Find and links lead to, with the role that they need. */
+const OTHERS: readonly (readonly [name: string, to: string, role: Role, keywords: string])[] = [
+  [
+    "New monitor",
+    "/monitors/new",
+    "editor",
+    "add monitor, create monitor, new check, HTTP, HTTPS, website, curl",
+  ],
+  [
+    "Import monitors",
+    "/import",
+    "editor",
+    "import, migrate, upload, OpenAPI, Swagger, Postman, Uptime Kuma, Gatus, Blackbox",
+  ],
+  ["Setup guide", "/start", "editor", "setup, getting started, onboarding"],
+  [
+    "Agents",
+    "/regions?view=agents",
+    "viewer",
+    "agent, probe, probes, add region, private location, enrol, enroll, enrolment token, install",
+  ],
+  [
+    "Report schedules",
+    "/reports?part=schedules",
+    "viewer",
+    "schedule, monthly report, weekly report",
+  ],
+  ["Corrections", "/reports?part=corrections", "viewer", "correction, false alarm, exclude"],
+  [
+    "Users",
+    "/settings?part=people",
+    "admin",
+    "invite, invitation, user, users, member, members, team, people, role, roles, permissions, RBAC",
+  ],
+  ["API tokens", "/settings?part=tokens", "admin", "token, tokens, API key, access token"],
+  [
+    "Organisation",
+    "/settings?part=organisation",
+    "admin",
+    "organization, workspace, company name, sources",
+  ],
+  [
+    "SMTP settings",
+    "/settings?part=email",
+    "admin",
+    "SMTP, SMTP server, email settings, email setup, mail server, sender, from address",
+  ],
+  ["Readiness", "/settings?part=readiness", "admin", "production, checklist, go live"],
+  ["Audit log", "/settings?part=audit", "admin", "audit, activity, who changed"],
+  ["Database", "/settings?part=disk", "admin", "disk, storage, retention"],
+];
+
+const page = (name: string, to: string, keywords: string): Entry => ({
+  kind: "Page",
+  name,
+  to,
+  keywords: keywords.split(", "),
+});
+
+export const MAIN_PAGES = PLACES.map(([, name, to]) => page(name, to, KEYWORDS[to]));
+
+export const pageEntries = (may: (role: Role) => boolean): Entry[] => [
+  ...MAIN_PAGES,
+  ...OTHERS.filter(([, , role]) => may(role)).map(([name, to, , keywords]) =>
+    page(name, to, keywords),
+  ),
+];

@@ -1,0 +1,113 @@
+// The logo, the colour and the links of a status page.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { StatusPage } from "../api/types";
+import { LOGO_TYPES, readLogo } from "./logo";
+import type { Change } from "../parts/use-draft";
+import { Field, type Problems } from "../parts/form";
+import { TextField } from "../parts/inputs";
+import { Ordered } from "../parts/ordered-field-list";
+
+const EXAMPLE_COLOUR = "#0a7c5a";
+
+type Appearance = Pick<StatusPage, "logo" | "colour" | "links">;
+
+export function AppearanceFields({
+  value,
+  change,
+  problems,
+}: {
+  value: Appearance;
+  change: Change<Appearance>;
+  problems: Problems;
+}): JSX.Element {
+  const [unreadable, setUnreadable] = useState<Problems>({});
+  const choose = async (input: HTMLInputElement): Promise<void> => {
+    try {
+      if (input.files?.[0]) change({ logo: await readLogo(input.files[0]) });
+      setUnreadable({});
+    } catch (error) {
+      setUnreadable({ logo: (error as Error).message });
+    }
+    input.value = "";
+  };
+  const digits =
+    value.colour
+      ?.trim()
+      .replace("#", "")
+      .replace(/^(.)(.)(.)$/, "$1$1$2$2$3$3") ?? "";
+  return (
+    <fieldset>
+      <legend>Appearance</legend>
+      <div class="field-row">
+        <div class="logo-field">
+          <Field
+            label="Logo"
+            name="logo"
+            problems={{ ...problems, ...unreadable }}
+            hint="PNG, JPEG, GIF, WebP or SVG."
+          >
+            <input
+              type="file"
+              accept={LOGO_TYPES}
+              onChange={(event) => choose(event.currentTarget)}
+            />
+          </Field>
+          {value.logo && (
+            <p class="inline">
+              <img src={value.logo} alt="Logo preview" />{" "}
+              <button type="button" class="button small" onClick={() => change({ logo: null })}>
+                Remove logo
+              </button>
+            </p>
+          )}
+        </div>
+        <div class="colour-field">
+          <TextField
+            label="Brand colour"
+            name="colour"
+            problems={problems}
+            hint="Used for links, and adjusted for contrast."
+            example={EXAMPLE_COLOUR}
+            value={value.colour ?? ""}
+            change={(colour) => change({ colour })}
+          />
+          <input
+            type="color"
+            aria-label="Colour picker"
+            value={/^[\da-f]{6}$/i.test(digits) ? `#${digits}` : EXAMPLE_COLOUR}
+            onInput={(event) => change({ colour: event.currentTarget.value })}
+          />
+        </div>
+      </div>
+      <Ordered
+        noun="Link"
+        add="Add a link"
+        value={value.links}
+        change={(links) => change({ links })}
+        blank={{ title: "", url: "" }}
+      >
+        {(link, changeLink, place) => (
+          <div class="field-row">
+            <TextField
+              label="Link text"
+              name={`links[${place}].title`}
+              problems={problems}
+              example="Support"
+              value={link.title}
+              change={(title) => changeLink({ title })}
+            />
+            <TextField
+              label="Link URL"
+              name={`links[${place}].url`}
+              problems={problems}
+              example="example.com/support"
+              value={link.url}
+              change={(url) => changeLink({ url })}
+            />
+          </div>
+        )}
+      </Ordered>
+    </fieldset>
+  );
+}
