@@ -1,13 +1,15 @@
-"""Tests and benchmarks that run the real programs. The package shares no code with the product.
+"""Tests and benchmarks that run the real binaries. This package shares no code with the product.
 
-| folder | does |
+| Directory | Purpose |
 |---|---|
-| timeline/ | plays drawn outages and edits, and compares all reports with what the targets saw |
-| fleet/ | changes networks, replicas, agents and keys, and uses the command line and the console |
-| features/ | follows one feature with real services: on-call, tokens, secrets and discovery |
-| servers/ | compares checks with the own clients of real servers |
-| clients/ | tests API clients that are generated from the OpenAPI document |
-| benchmarks/ | measures time, memory and accuracy against goals |
+| timeline/ | Generates random outages and edits, and compares reports with what the targets saw |
+| fleet/ | Tests networks, replicas, agents, keys, the CLI and the console |
+| features/ | Tests on-call, tokens, secrets and discovery against real services |
+| servers/ | Compares checks with the official clients of real servers |
+| clients/ | Tests API clients that are generated from the OpenAPI document |
+| contracts/ | Tests importing monitors from real API frameworks and Postman collections |
+| hosts/ | Follows the installation guides on fresh Debian hosts |
+| benchmarks/ | Measures speed, memory usage and accuracy |
 
-The files beside this one are shared. Start with installation.py.
+The top-level modules are shared: start with installation.py. `scripts/test-python` runs the tests.
 """

@@ -4,18 +4,18 @@ import secrets
 import socket
 from contextlib import suppress
 
-from .clock import Broken
+from .clock import HarnessError
 
 # These are below the ephemeral range, so an outgoing connection can't take a server's port while
 # the server restarts.
-FIXED_PORTS = range(20_000, 30_000)
+PORT_RANGE = range(20_000, 30_000)
 PORT_ATTEMPTS = 100
 
 
 def free_address(host: str) -> str:
     """Returns a `host:port` address that is free for both TCP and UDP."""
     for _ in range(PORT_ATTEMPTS):
-        port = secrets.choice(FIXED_PORTS)
+        port = secrets.choice(PORT_RANGE)
         with (
             suppress(OSError),
             socket.socket() as tcp,
@@ -24,14 +24,14 @@ def free_address(host: str) -> str:
             tcp.bind((host, port))
             udp.bind((host, port))
             return f"{host}:{port}"
-    raise Broken(f"{host} has no free port")
+    raise HarnessError(f"{host} has no free port")
 
 
-def split(address: str) -> tuple[str, int]:
+def split_address(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
     return host, int(port)
 
 
-def listens(address: str) -> bool:
+def is_listening(address: str) -> bool:
     with socket.socket() as client:
-        return client.connect_ex(split(address)) == 0
+        return client.connect_ex(split_address(address)) == 0

@@ -15,10 +15,10 @@ from math import inf
 
 from .addresses import free_address
 from .api import Api
-from .clock import INTERRUPTED, Broken, wait_for
-from .http_servers import PATH
+from .clock import INTERRUPTED, HarnessError, wait_for
+from .http_servers import PATH_HEADER
 from .installation import Installation
-from .limits import START_DEADLINE
+from .limits import START_TIMEOUT
 
 TEAMS = ("red", "blue")
 SERVICES = ("pagerduty", "opsgenie", "alertmanager")
@@ -41,27 +41,27 @@ class Alert:
         return "-".join(self.key.split("-")[:5])
 
 
-def channels_of(team: str) -> list[str]:
+def team_channels(team: str) -> list[str]:
     return [f"pagerduty-{team}", f"opsgenie-{team}", "alertmanager"]
 
 
-class Alerting:
+class AlertReceivers:
     def __init__(self, installation: Installation) -> None:
         """Starts the receivers, and creates a non-default channel for each."""
         self.alerts: list[Alert] = []
         self.address = installation.servers.listen(installation.host, self.handle)
         self.alertmanager = Api(free_address(installation.host))
-        folder = installation.folder
-        config_file = folder / "alertmanager.yml"
+        directory = installation.directory
+        config_file = directory / "alertmanager.yml"
         config_file.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
         options = [
             f"--config.file={config_file}",
-            f"--storage.path={folder}/alertmanager",
+            f"--storage.path={directory}/alertmanager",
             "--cluster.listen-address=",
         ]
         options += [f"--web.listen-address={self.alertmanager.address}", "--log.level=error"]
         self.process = installation.spawn(["prometheus-alertmanager", *options], "alertmanager.log")
-        wait_for("Alertmanager", lambda: self.alertmanager.accepts("/-/ready"), START_DEADLINE)
+        wait_for("Alertmanager", lambda: self.alertmanager.responds_ok("/-/ready"), START_TIMEOUT)
 
         threading.Thread(target=self.watch_alertmanager, daemon=True).start()
         configs = {"alertmanager": {"url": f"http://{self.alertmanager.address}"}}
@@ -87,7 +87,7 @@ class Alerting:
                 alert.closed_at = time.time()
 
     async def handle(self, headers: Mapping[str, str], body: bytes) -> int:
-        team, *path = headers[PATH].split("?")[0].strip("/").split("/")
+        team, *path = headers[PATH_HEADER].split("?")[0].strip("/").split("/")
         event = json.loads(body)
         match path, event.get("event_action"):
             case ["v2", "enqueue"], "trigger":
@@ -109,7 +109,7 @@ class Alerting:
 
     def watch_alertmanager(self) -> None:
         while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL_INTERVAL):
-            with suppress(OSError, HTTPException, Broken):
+            with suppress(OSError, HTTPException, HarnessError):
                 label_sets = [
                     alert["labels"] for alert in self.alertmanager.call("GET", "/api/v2/alerts")
                 ]

@@ -6,13 +6,13 @@ from http.client import HTTPConnection, HTTPException
 from typing import Any
 from urllib.parse import urlencode
 
-from .answers import History, Incident, Page, ReportedMonitor
-from .clock import Broken, to_text
-from .limits import REQUEST_DEADLINE
+from .clock import HarnessError, format_timestamp
+from .limits import REQUEST_TIMEOUT
+from .responses import History, Incident, ReportedMonitor, StatusPage
 from .spans import Span
 
-OWNER = {"email": "owner@example.com", "password": "correct horse 9 battery"}
-STORED = 'hyperverge_ingest_rows_total{outcome="stored"}'
+OWNER_CREDENTIALS = {"email": "owner@example.com", "password": "correct horse 9 battery"}
+STORED_RESULTS_METRIC = 'hyperverge_ingest_rows_total{outcome="stored"}'
 
 
 class Api:
@@ -20,13 +20,13 @@ class Api:
         self.address = address
         self.token = ""
 
-    def exchange(
+    def raw_request(
         self, method: str, path: str, body: Mapping[str, object] | None = None
     ) -> tuple[int, bytes]:
         headers = {"authorization": f"Bearer {self.token}"} if self.token else {}
         if body is not None:
             headers["content-type"] = "application/json"
-        connection = HTTPConnection(self.address, timeout=REQUEST_DEADLINE)
+        connection = HTTPConnection(self.address, timeout=REQUEST_TIMEOUT)
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
@@ -34,9 +34,9 @@ class Api:
         finally:
             connection.close()
 
-    def accepts(self, path: str) -> bool:
+    def responds_ok(self, path: str) -> bool:
         try:
-            return self.exchange("GET", path)[0] < 300
+            return self.raw_request("GET", path)[0] < 300
         except (OSError, HTTPException):
             return False
 
@@ -45,25 +45,27 @@ class Api:
 
         A path without a leading slash is relative to `/api/v1`.
         """
-        status, text = self.exchange(
+        status, text = self.raw_request(
             method, path if path.startswith("/") else f"/api/v1/{path}", body
         )
         if status >= 300:
-            raise Broken(f"{method} {path} {body or ''} returned HTTP {status}: {text.decode()}")
+            raise HarnessError(
+                f"{method} {path} {body or ''} returned HTTP {status}: {text.decode()}"
+            )
         return json.loads(text) if text else None
 
     def metric(self, series: str) -> float:
         """Returns the value of a series, given as `name{labels}`, or 0 if it has no sample yet."""
-        lines = self.exchange("GET", "/metrics")[1].decode().splitlines()
+        lines = self.raw_request("GET", "/metrics")[1].decode().splitlines()
         return next((float(line.split()[-1]) for line in lines if line.startswith(series)), 0.0)
 
     def register(self) -> None:
         self.token = ""
-        self.call("POST", "auth/register", OWNER)
+        self.call("POST", "auth/register", OWNER_CREDENTIALS)
 
     def log_in(self) -> None:
         self.token = ""
-        self.token = self.call("POST", "auth/login", OWNER)["access_token"]
+        self.token = self.call("POST", "auth/login", OWNER_CREDENTIALS)["access_token"]
 
     def create(self, collection: str, body: Mapping[str, object]) -> str:
         return str(self.call("POST", collection, body)["id"])
@@ -79,26 +81,38 @@ class Api:
 
     def history(self, monitor: str, span: Span) -> History:
         query = urlencode(
-            {"monitor": monitor, "days": 1, "from": to_text(span.start), "to": to_text(span.end)}
+            {
+                "monitor": monitor,
+                "days": 1,
+                "from": format_timestamp(span.start),
+                "to": format_timestamp(span.end),
+            }
         )
         return History.parse(self.call("GET", f"history?{query}")["items"][0]["time"], span)
 
     def report(self, names: list[str], span: Span) -> dict[str, ReportedMonitor]:
         """Requests an uptime report, and returns its rows by monitor ID."""
         query = urlencode(
-            {"monitor": ",".join(names), "from": to_text(span.start), "to": to_text(span.end)}
+            {
+                "monitor": ",".join(names),
+                "from": format_timestamp(span.start),
+                "to": format_timestamp(span.end),
+            }
         )
         report = self.call("GET", f"reports?{query}")
         return {row["id"]: ReportedMonitor.parse(row, report, span) for row in report["monitors"]}
 
     def incidents(self, span: Span) -> list[Incident]:
         items = self.items(
-            "incidents", subject="monitor", since=to_text(span.start), until=to_text(span.end)
+            "incidents",
+            subject="monitor",
+            since=format_timestamp(span.start),
+            until=format_timestamp(span.end),
         )
         return sorted(map(Incident.parse, items), key=lambda incident: incident.span.start)
 
     def timeline(self, incident: str) -> list[str]:
         return [event["summary"] for event in self.items(f"incidents/{incident}/timeline")]
 
-    def page(self, name: str) -> Page:
-        return Page.parse(self.call("GET", f"/status/{name}.json"))
+    def page(self, name: str) -> StatusPage:
+        return StatusPage.parse(self.call("GET", f"/status/{name}.json"))

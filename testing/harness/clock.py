@@ -5,18 +5,18 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from .limits import POLL, WAIT_TIMEOUT
+from .limits import POLL_INTERVAL, WAIT_TIMEOUT
 
 INTERRUPTED = threading.Event()
 
 
-class Broken(Exception):
+class HarnessError(Exception):
     """The test cannot continue, for example because a process failed to start."""
 
 
 def sleep(seconds: float) -> None:
     if INTERRUPTED.wait(max(0.0, seconds)):
-        raise Broken("the run was interrupted")
+        raise HarnessError("the run was interrupted")
 
 
 def sleep_until(at: float) -> None:
@@ -30,17 +30,17 @@ def wait_for(
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > deadline:
-            raise Broken(f"timed out after {seconds:.0f} s waiting for {description}")
-        sleep(POLL)
+            raise HarnessError(f"timed out after {seconds:.0f} s waiting for {description}")
+        sleep(POLL_INTERVAL)
 
 
-def to_text(at: float) -> str:
+def format_timestamp(at: float) -> str:
     return datetime.fromtimestamp(at, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-def from_text(text: str) -> float:
+def parse_timestamp(text: str) -> float:
     return datetime.fromisoformat(text).timestamp()
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     return f"{round(seconds * 1000)}ms"

@@ -10,10 +10,10 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceRequest,
 )
 
-from .addresses import free_address, listens
+from .addresses import free_address, is_listening
 from .clock import wait_for
 from .installation import Installation
-from .limits import START_DEADLINE
+from .limits import START_TIMEOUT
 
 ROTEL = Path(sysconfig.get_path("platlib")) / "rotel" / "rotel-agent"
 
@@ -51,7 +51,7 @@ class Collector:
             [*rotel, "start", *(f"--{name}={value}" for name, value in options.items())],
             "rotel.log",
         )
-        wait_for("rotel", lambda: listens(address), START_DEADLINE)
+        wait_for("rotel", lambda: is_listening(address), START_TIMEOUT)
 
     async def receive(self, _headers: Mapping[str, str], body: bytes) -> int:
         body = gzip.decompress(body)
@@ -82,7 +82,7 @@ class Collector:
                 if all(getattr(span, name) == fields[name] for name in fields)
             ]
 
-        wait_for(f"a span with {fields}", lambda: bool(matches()), START_DEADLINE)
+        wait_for(f"a span with {fields}", lambda: bool(matches()), START_TIMEOUT)
         return matches()[0]
 
     def ancestry(self, span: Span) -> list[Span]:

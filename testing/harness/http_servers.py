@@ -7,18 +7,18 @@ import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
-from .answers import Notification
-from .limits import REQUEST_DEADLINE, STALL
+from .limits import REQUEST_TIMEOUT, STALL_THRESHOLD
+from .responses import Notification
 from .spans import Span
 
 # Receives a request's headers and body, and returns the response status.
 Handler = Callable[[Mapping[str, str], bytes], Awaitable[int]]
 # The pseudo-header in which a handler receives the request path.
-PATH = ":path"
+PATH_HEADER = ":path"
 STALL_CHECK_INTERVAL = 0.1
 
 
-class Servers:
+class HttpServers:
     def __init__(self) -> None:
         self.stalls: list[Span] = []
         self.loop = asyncio.new_event_loop()
@@ -30,14 +30,14 @@ class Servers:
 
         async def drain() -> None:
             if requests := asyncio.all_tasks() - {asyncio.current_task()}:
-                await asyncio.wait(requests, timeout=REQUEST_DEADLINE)
+                await asyncio.wait(requests, timeout=REQUEST_TIMEOUT)
             self.loop.stop()
 
         asyncio.run_coroutine_threadsafe(drain(), self.loop)
 
     def detect_stall(self, previous: float) -> None:
         now = time.time()
-        if now - previous > STALL + STALL_CHECK_INTERVAL:
+        if now - previous > STALL_THRESHOLD + STALL_CHECK_INTERVAL:
             self.stalls.append(Span(previous, now))
         self.loop.call_later(STALL_CHECK_INTERVAL, self.detect_stall, now)
 
@@ -53,7 +53,7 @@ class Servers:
                     name.lower(): value.strip()
                     for name, _, value in (line.partition(":") for line in lines)
                 }
-                headers[PATH] = request_line.split(" ")[1]
+                headers[PATH_HEADER] = request_line.split(" ")[1]
                 status = await handler(
                     headers, await reader.readexactly(int(headers.get("content-length", 0)))
                 )
@@ -67,7 +67,7 @@ class Servers:
         server_future = asyncio.run_coroutine_threadsafe(
             asyncio.start_server(serve, host, 0), self.loop
         )
-        return f"{host}:{server_future.result(REQUEST_DEADLINE).sockets[0].getsockname()[1]}"
+        return f"{host}:{server_future.result(REQUEST_TIMEOUT).sockets[0].getsockname()[1]}"
 
 
 def notification_recorder(notifications: dict[str, Notification]) -> Handler:

@@ -15,20 +15,20 @@ from itertools import count, cycle
 from pathlib import Path
 from typing import Any
 
-from .addresses import free_address, split
-from .answers import Notification
+from .addresses import free_address, split_address
 from .api import Api
-from .clock import duration, wait_for
+from .clock import format_duration, wait_for
 from .database import scratch_database
-from .http_servers import Handler, Servers, notification_recorder
-from .limits import GROUP_WAIT, LIVENESS_GRACE, START_DEADLINE
+from .http_servers import Handler, HttpServers, notification_recorder
+from .limits import GROUP_WAIT, LIVENESS_GRACE, START_TIMEOUT
 from .mailbox import Mailbox
 from .programs import Agent, Config, ControlPlane
+from .responses import Notification
 
 # Shorter than the defaults, so that notifications arrive within seconds.
 SHORT_WAITS: Config = {
-    "correlator.group_wait": duration(GROUP_WAIT),
-    "liveness.grace": duration(LIVENESS_GRACE),
+    "correlator.group_wait": format_duration(GROUP_WAIT),
+    "liveness.grace": format_duration(LIVENESS_GRACE),
 }
 
 
@@ -40,17 +40,17 @@ class Installation:
 
     def __init__(
         self,
-        programs: Path,
-        folder: Path,
+        bin_dir: Path,
+        directory: Path,
         settings: Config,
         host: str | None = None,
         receive: Handler | None = None,
     ) -> None:
         """If `receive` is given, it handles webhook requests, and `notifications` stays empty."""
-        self.programs = programs.resolve()
-        self.folder = folder
+        self.bin_dir = bin_dir.resolve()
+        self.directory = directory
         self.cleanup = ExitStack()
-        self.servers = Servers()
+        self.servers = HttpServers()
         self.network = f"127.{100 + secrets.randbelow(150)}"
         self.host = host or f"{self.network}.0.1"
         # Each target gets its own /24 network, so that its incidents aren't grouped with those of
@@ -65,11 +65,11 @@ class Installation:
         self.agent_numbers = count()
         # Timeline tests hold this lock during edits and while the control plane is stopped, so that
         # a shutdown never interrupts an edit.
-        self.present = threading.Lock()
+        self.edit_lock = threading.Lock()
         self.mailbox = Mailbox(self.servers, self.host)
         self.settings: Config = {
-            "database.url": f"sqlite://{folder}/control-plane.db",
-            "keys.dir": f"{folder}/keys",
+            "database.url": f"sqlite://{directory}/control-plane.db",
+            "keys.dir": f"{directory}/keys",
             "mail.smtp_url": self.mailbox.url,
             "egress.allow": ["127.0.0.0/8"],
             **settings,
@@ -80,12 +80,12 @@ class Installation:
 
     def open(self) -> None:
         self.control_plane.start_and_wait()
-        self.sign_in()
+        self.set_up_account()
 
     def close(self) -> None:
         self.cleanup.close()
 
-    def sign_in(self) -> None:
+    def set_up_account(self) -> None:
         """Registers the owner, and creates the channel `hook`."""
         self.api.register()
         self.api.log_in()
@@ -101,14 +101,14 @@ class Installation:
             "server.public_url": f"http://{address}",
             "link.listen": address,
         }
-        config = self.folder / f"control-plane-{split(address)[1]}.toml"
+        config = self.directory / f"control-plane-{split_address(address)[1]}.toml"
         merged = {**listeners, "link.advertise": [address], **self.settings, **(settings or {})}
-        control_plane = ControlPlane(self.programs / "hyperverge-control-plane", config, merged)
+        control_plane = ControlPlane(self.bin_dir / "hyperverge-control-plane", config, merged)
         self.cleanup.callback(control_plane.stop, kill=True)
         return control_plane
 
     @contextmanager
-    def control_plane_absent(self, kill: bool) -> Iterator[None]:
+    def control_plane_stopped(self, kill: bool) -> Iterator[None]:
         self.control_plane.stop(kill)
         yield
         self.control_plane.start_and_wait()
@@ -116,23 +116,23 @@ class Installation:
     def new_agent(self, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
         """Configures an agent, without enrolling or starting it."""
         number = next(self.agent_numbers)
-        state = self.folder / f"agent-{number}"
+        state_dir = self.directory / f"agent-{number}"
         listen = free_address(f"{self.network}.0.{2 + number % 250}")
         defaults = {
-            "state_dir": str(state),
+            "state_dir": str(state_dir),
             "server.listen": listen,
             "egress.allow": self.settings["egress.allow"],
         }
         agent = Agent(
-            self.programs / "hyperverge-agent",
-            state.with_suffix(".toml"),
+            self.bin_dir / "hyperverge-agent",
+            state_dir.with_suffix(".toml"),
             {**defaults, **(settings or {})},
             prefix,
         )
         self.cleanup.callback(agent.stop, kill=True)
         return agent
 
-    def token(self, region: str, **fields: object) -> str:
+    def create_enrolment_token(self, region: str, **fields: object) -> str:
         return str(
             self.api.call("POST", "enrollment-tokens", {"region": region, **fields})["token"]
         )
@@ -140,34 +140,38 @@ class Installation:
     def enrol_agent(self, region: str, settings: Config | None = None) -> Agent:
         """Configures and enrols an agent, without starting it."""
         agent = self.agents[region] = self.new_agent(settings)
-        agent.enrol(self.token(region))
+        agent.enrol(self.create_enrolment_token(region))
         return agent
 
-    def join(self, token: str, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
+    def start_agent_with_token(
+        self, token: str, settings: Config | None = None, prefix: Sequence[str] = ()
+    ) -> Agent:
         """Enrols and starts an agent, and waits for its first heartbeat."""
         agent = self.new_agent(settings, prefix)
         agent.enrol(token)
         agent.start()
         wait_for(
             "the agent to connect",
-            lambda: self.shown(agent).get("last_heartbeat_at"),
-            START_DEADLINE,
+            lambda: self.get_agent(agent).get("last_heartbeat_at"),
+            START_TIMEOUT,
         )
         return agent
 
     def connect_agent(
         self, region: str, settings: Config | None = None, prefix: Sequence[str] = ()
     ) -> Agent:
-        agent = self.agents[region] = self.join(self.token(region), settings, prefix)
+        agent = self.agents[region] = self.start_agent_with_token(
+            self.create_enrolment_token(region), settings, prefix
+        )
         return agent
 
     def connect_agents(self, regions: Sequence[str]) -> None:
         """Starts one agent per region, then waits until all of them are online."""
         for region in regions:
             self.enrol_agent(region).start()
-        wait_for("the agents to connect", self.agents_are_online, START_DEADLINE)
+        wait_for("the agents to connect", self.agents_are_online, START_TIMEOUT)
 
-    def shown(self, agent: Agent) -> Any:
+    def get_agent(self, agent: Agent) -> Any:
         """Returns the agent's API resource."""
         return self.api.call("GET", f"agents/{agent.id}")
 
@@ -185,7 +189,7 @@ class Installation:
 
     def spawn(self, command: Sequence[str | Path], log: str) -> subprocess.Popen[bytes]:
         """Starts a supporting process, such as a proxy, and writes its output to the file `log`."""
-        with (self.folder / log).open("ab") as file:
+        with (self.directory / log).open("ab") as file:
             process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
         self.cleanup.callback(self.cleanup.enter_context(process).kill)
         return process
@@ -193,19 +197,19 @@ class Installation:
 
 @contextmanager
 def new_installation(
-    programs: Path, postgres: str | None = None, settings: Config = SHORT_WAITS
+    bin_dir: Path, postgres: str | None = None, settings: Config = SHORT_WAITS
 ) -> Iterator[Installation]:
     """Yields a running installation in a temporary directory.
 
     It uses a scratch database on the `postgres` server if one is given, and SQLite otherwise.
     """
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
+        directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
         database = (
             {"database.url": stack.enter_context(scratch_database(postgres))} if postgres else {}
         )
         installation = stack.enter_context(
-            closing(Installation(programs, folder, {**settings, **database}))
+            closing(Installation(bin_dir, directory, {**settings, **database}))
         )
         installation.open()
         yield installation

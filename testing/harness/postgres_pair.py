@@ -14,9 +14,9 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from .addresses import free_address
-from .clock import Broken, wait_for
+from .clock import HarnessError, wait_for
 from .database import query
-from .limits import START_DEADLINE, STOP_DEADLINE
+from .limits import START_TIMEOUT, STOP_TIMEOUT
 
 WITH_POSTGRES = Path(__file__).parents[2] / "scripts" / "with-postgres"
 # A promoted server also waits for a standby, so every commit is on two servers. fsync is
@@ -34,9 +34,9 @@ def connection_url(*addresses: str) -> str:
 
 
 class PostgresPair:
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.programs = Path(subprocess.check_output([WITH_POSTGRES, "--find"], text=True).strip())
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.bin_dir = Path(subprocess.check_output([WITH_POSTGRES, "--find"], text=True).strip())
         # PostgreSQL refuses to run as root.
         self.user = "postgres" if os.getuid() == 0 else None
         self.primary = free_address("127.0.0.1")
@@ -46,7 +46,7 @@ class PostgresPair:
 
     def open(self) -> None:
         if self.user:
-            shutil.chown(self.folder, self.user)
+            shutil.chown(self.directory, self.user)
         self.create_server(
             self.primary,
             "initdb",
@@ -68,8 +68,8 @@ class PostgresPair:
         self.crash(self.primary)
         self.primary, self.standby = self.standby, self.primary
         if query(connection_url(self.primary), "SELECT pg_promote()") != "t":
-            raise Broken("the standby was not promoted")
-        shutil.rmtree(self.folder / self.standby)
+            raise HarnessError("the standby was not promoted")
+        shutil.rmtree(self.directory / self.standby)
         self.standby = standby or self.standby
         self.add_standby()
 
@@ -77,7 +77,7 @@ class PostgresPair:
         """Stops the server and its children immediately, without a checkpoint."""
         server = self.servers.pop(address)
         server.send_signal(signal.SIGQUIT)
-        server.wait(STOP_DEADLINE)
+        server.wait(STOP_TIMEOUT)
 
     def add_standby(self) -> None:
         primary_url = connection_url(self.primary)
@@ -93,13 +93,13 @@ class PostgresPair:
         wait_for(
             "a synchronous standby",
             lambda: query(primary_url, sync_state_query) == "sync",
-            START_DEADLINE,
+            START_TIMEOUT,
         )
 
     def create_server(self, address: str, program: str, *options: str) -> None:
         """Initialises a data directory with `program`, and starts a server on it."""
-        if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_DEADLINE) != 0:
-            raise Broken(f"{program} failed: {(self.folder / 'log').read_text()[-1_000:]}")
+        if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_TIMEOUT) != 0:
+            raise HarnessError(f"{program} failed: {(self.directory / 'log').read_text()[-1_000:]}")
         self.start(address)
 
     def start(self, address: str) -> None:
@@ -117,22 +117,22 @@ class PostgresPair:
         wait_for(
             "PostgreSQL",
             lambda: self.spawn("pg_isready", *address_options).wait() == 0,
-            START_DEADLINE,
+            START_TIMEOUT,
         )
 
     def spawn(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":
-        with (self.folder / "log").open("ab") as log:
-            command = [str(self.programs / program), *arguments]
+        with (self.directory / "log").open("ab") as log:
+            command = [str(self.bin_dir / program), *arguments]
             return subprocess.Popen(
-                command, stdout=log, stderr=log, cwd=self.folder, user=self.user, env={}
+                command, stdout=log, stderr=log, cwd=self.directory, user=self.user, env={}
             )
 
 
 @contextmanager
 def postgres_pair() -> Iterator[PostgresPair]:
     with (
-        tempfile.TemporaryDirectory(prefix="hyperverge-pair-") as folder,
-        closing(PostgresPair(Path(folder))) as pair,
+        tempfile.TemporaryDirectory(prefix="hyperverge-pair-") as directory,
+        closing(PostgresPair(Path(directory))) as pair,
     ):
         pair.open()
         yield pair
@@ -156,7 +156,7 @@ def main() -> None:
                 case "fail-over":
                     pair.fail_over(standby=free_address("127.0.0.3"))
                 case command:
-                    raise Broken(f"unknown command: {command}")
+                    raise HarnessError(f"unknown command: {command}")
 
 
 if __name__ == "__main__":

@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Any
 
 from .api import Api
-from .clock import Broken, wait_for
-from .limits import START_DEADLINE, STOP_DEADLINE
+from .clock import HarnessError, wait_for
+from .limits import START_TIMEOUT, STOP_TIMEOUT
 
 # Configuration values by dotted key, such as `server.listen`.
 Config = Mapping[str, object]
 
 
-def environment() -> dict[str, str]:
+def clean_environment() -> dict[str, str]:
     """Returns the environment without the variables that would override a configuration file."""
     return {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
 
@@ -51,7 +51,7 @@ class Program:
         return [*self.prefix, str(self.path), *map(str, arguments), "--config", str(self.config)]
 
     def call(
-        self, *arguments: str | Path, seconds: float = START_DEADLINE
+        self, *arguments: str | Path, seconds: float = START_TIMEOUT
     ) -> subprocess.CompletedProcess[str]:
         """Runs a subcommand to completion, without checking its exit code."""
         command = self.command(*arguments)
@@ -61,16 +61,16 @@ class Program:
             stdin=stdin,
             capture_output=True,
             text=True,
-            env=environment(),
+            env=clean_environment(),
             check=False,
             timeout=seconds,
         )
 
-    def run(self, *arguments: str | Path, code: int = 0, seconds: float = START_DEADLINE) -> str:
+    def run(self, *arguments: str | Path, code: int = 0, seconds: float = START_TIMEOUT) -> str:
         """Runs a command that must exit with `code`, and returns all its output."""
         result = self.call(*arguments, seconds=seconds)
         if result.returncode != code:
-            raise Broken(
+            raise HarnessError(
                 f"{self.path.name} {arguments[0]} exited with {result.returncode}, "
                 f"not {code}: {result.stdout}{result.stderr}"
             )
@@ -80,7 +80,7 @@ class Program:
         with self.log.open("ab") as log:
             command = self.command(self.subcommand, *options)
             self.process = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment()
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=clean_environment()
             )
 
     def stop(self, kill: bool) -> int | None:
@@ -92,14 +92,14 @@ class Program:
             self.process.kill()
         else:
             self.process.terminate()
-        code = self.process.wait(STOP_DEADLINE)
+        code = self.process.wait(STOP_TIMEOUT)
         self.process = None
         return code
 
     def shut_down(self) -> None:
         """Stops the program, which must exit with 0."""
         if (code := self.stop(kill=False)) != 0:
-            raise Broken(f"{self.path.name} exited with {code}: see {self.log}")
+            raise HarnessError(f"{self.path.name} exited with {code}: see {self.log}")
 
     @property
     def pid(self) -> int:
@@ -116,7 +116,7 @@ class Program:
 
     def require_alive(self) -> None:
         if self.process is not None and self.process.poll() is not None:
-            raise Broken(f"{self.path.name} exited unexpectedly: see {self.log}")
+            raise HarnessError(f"{self.path.name} exited unexpectedly: see {self.log}")
 
 
 class ControlPlane(Program):
@@ -124,23 +124,23 @@ class ControlPlane(Program):
 
     def is_ready(self) -> bool:
         self.require_alive()
-        return Api(str(self.settings["server.listen"])).accepts("/ready")
+        return Api(str(self.settings["server.listen"])).responds_ok("/ready")
 
     def start_and_wait(self, *options: str) -> None:
         self.start(*options)
-        wait_for("the control plane to be ready", self.is_ready, START_DEADLINE)
+        wait_for("the control plane to be ready", self.is_ready, START_TIMEOUT)
 
 
 class Agent(Program):
     subcommand = "run"
 
     @property
-    def state(self) -> Path:
+    def state_dir(self) -> Path:
         return Path(str(self.settings["state_dir"]))
 
     def enrol(self, token: str) -> None:
         self.run("enroll", token)
-        self.id: str = json.loads((self.state / "enrollment.json").read_text())["agent_id"]
+        self.id: str = json.loads((self.state_dir / "enrollment.json").read_text())["agent_id"]
 
     def status(self) -> Any:
         """Returns the output of `status --json`, or an empty dict if the agent doesn't respond."""

@@ -35,7 +35,7 @@ class Span:
     def shifted(self, seconds: float) -> "Span":
         return Span(self.start + seconds, self.end + seconds)
 
-    def text(self, origin: float) -> str:
+    def describe(self, origin: float) -> str:
         return f"{self.start - origin:.1f} to {self.end - origin:.1f}"
 
 
@@ -43,19 +43,19 @@ class Span:
 class Bounds:
     """The lower and upper bounds of a duration, in seconds."""
 
-    least: float
-    most: float
+    lower: float
+    upper: float
 
     def error(self, value: float) -> float:
-        return max(0.0, self.least - value, value - self.most)
+        return max(0.0, self.lower - value, value - self.upper)
 
     def __str__(self) -> str:
-        least = f"{self.least:.1f}"
-        most = f"{self.most:.1f}"
-        return f"{least} s" if least == most else f"{least} to {most} s"
+        lower = f"{self.lower:.1f}"
+        upper = f"{self.upper:.1f}"
+        return f"{lower} s" if lower == upper else f"{lower} to {upper} s"
 
 
-class Track:
+class StateTrack:
     """A state over time. It is `none` before the first change."""
 
     def __init__(self, changes: Iterable[tuple[float, State]]) -> None:
@@ -67,33 +67,33 @@ class Track:
                 self.states.append(state)
 
     @staticmethod
-    def sampled(times: Iterable[float], state_at: Callable[[float], State]) -> "Track":
-        return Track((at, state_at(at)) for at in times if -inf < at < inf)
+    def sampled(times: Iterable[float], state_at: Callable[[float], State]) -> "StateTrack":
+        return StateTrack((at, state_at(at)) for at in times if -inf < at < inf)
 
     def at(self, time: float) -> State:
         return self.states[bisect_right(self.times, time) - 1]
 
-    def pieces(self, within: Span) -> list[tuple[Span, State]]:
-        return [(span, self.at(span.start)) for span in split(within, self.times)]
+    def segments(self, within: Span) -> list[tuple[Span, State]]:
+        return [(span, self.at(span.start)) for span in split_span(within, self.times)]
 
     def spans(self, state: State, within: Span) -> list[Span]:
-        return [span for span, span_state in self.pieces(within) if span_state == state]
+        return [span for span, span_state in self.segments(within) if span_state == state]
 
 
-def split(span: Span, times: Iterable[float]) -> list[Span]:
+def split_span(span: Span, times: Iterable[float]) -> list[Span]:
     boundaries = sorted({span.start, span.end, *filter(span.contains, times)})
     return [Span(start, end) for start, end in pairwise(boundaries)]
 
 
-def time_in(state: State, tracks: Sequence[Track], within: Span) -> Bounds:
+def time_in_state(state: State, tracks: Sequence[StateTrack], within: Span) -> Bounds:
     """Returns bounds for the time spent in `state`.
 
     The lower bound counts time when all tracks are in the state, and the upper bound counts time
     when any track is.
     """
-    least = most = 0.0
-    for span in split(within, (at for track in tracks for at in track.times)):
+    lower = upper = 0.0
+    for span in split_span(within, (at for track in tracks for at in track.times)):
         in_state = [track.at(span.start) == state for track in tracks]
-        least += span.length * all(in_state)
-        most += span.length * any(in_state)
-    return Bounds(least, most)
+        lower += span.length * all(in_state)
+        upper += span.length * any(in_state)
+    return Bounds(lower, upper)

@@ -71,8 +71,8 @@ class SetUpTest(unittest.TestCase):
                 (self.checkout / name).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(REPO_ROOT / name, self.checkout / name)
 
-    def hide(self, *programs: str) -> None:
-        for program in programs:
+    def hide(self, *bin_dir: str) -> None:
+        for program in bin_dir:
             (self.bin / program).unlink(missing_ok=True)
 
     def fake(self, program: str, script: str) -> None:

@@ -15,7 +15,7 @@ from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
-from harness.api import STORED
+from harness.api import STORED_RESULTS_METRIC
 from harness.clock import sleep, wait_for
 from harness.installation import Installation, new_installation
 from harness.limits import REGIONS
@@ -93,7 +93,7 @@ class CanaryMonitor:
 
 
 def stored_result_count(installation: Installation) -> float:
-    return installation.api.metric(STORED)
+    return installation.api.metric(STORED_RESULTS_METRIC)
 
 
 def oldest_heartbeat(installation: Installation) -> float:
@@ -133,7 +133,7 @@ def measure(installation: Installation, monitor_count: int, interval: int) -> bo
         flush=True,
     )
 
-    with installation.control_plane_absent(kill=False):
+    with installation.control_plane_stopped(kill=False):
         stopped_at = time.time()
         sleep(BACKLOG_RESULTS_PER_MONITOR * interval)
     restarted_at = time.time()

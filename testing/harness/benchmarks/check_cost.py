@@ -13,9 +13,9 @@ from pathlib import Path
 
 from harness.api import Api
 from harness.clock import sleep, wait_for
-from harness.http_servers import PATH, Servers
+from harness.http_servers import PATH_HEADER, HttpServers
 from harness.installation import Installation, new_installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 # The CPU limit for each check variant, as a multiple of `plain`. Each variant runs in a region with
 # the same name.
@@ -65,7 +65,7 @@ RESPONSE_BODY = json.dumps({"orders": ORDERS}, separators=(",", ":")).encode()
 class Target:
     """The monitored API and its OAuth token endpoint."""
 
-    def __init__(self, servers: Servers, host: str) -> None:
+    def __init__(self, servers: HttpServers, host: str) -> None:
         self.check_counts: Counter[str] = Counter()
         self.requested_paths: set[str] = set()
         self.rejected_requests = self.issued_tokens = 0
@@ -74,9 +74,9 @@ class Target:
         self.token_url = f"http://{servers.listen(host, self.issue_token, token)}/"
 
     async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
-        variant = headers[PATH].split("/")[1]
+        variant = headers[PATH_HEADER].split("/")[1]
         self.check_counts[variant] += 1
-        self.requested_paths.add(headers[PATH])
+        self.requested_paths.add(headers[PATH_HEADER])
         is_rejected = variant == "token" and headers.get("authorization") != f"Bearer {TOKEN}"
         self.rejected_requests += is_rejected
         return 401 if is_rejected else 200
@@ -122,7 +122,7 @@ def start_checks(installation: Installation, target: Target, count: int) -> None
         )
 
     apply_monitors(installation.api, target, 1)
-    wait_for("the first checks", all_monitors_are_up, START_DEADLINE)
+    wait_for("the first checks", all_monitors_are_up, START_TIMEOUT)
     # Stop the agents first, because a debug control plane can't store results at the full rate.
     for agent in installation.agents.values():
         agent.stop(kill=False)
@@ -133,7 +133,7 @@ def start_checks(installation: Installation, target: Target, count: int) -> None
     wait_for(
         "a check of every monitor",
         lambda: len(target.requested_paths) == count * len(MAX_CPU_RATIOS),
-        START_DEADLINE,
+        START_TIMEOUT,
     )
     installation.control_plane.stop(kill=True)
 

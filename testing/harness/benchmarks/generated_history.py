@@ -118,7 +118,7 @@ def create_monitors(installation: Installation, plan: HistoryPlan, interval: int
 
 def generate_history(installation: Installation, plan: HistoryPlan, *options: str) -> None:
     """Runs `generate-past`. If the command fails, the exception contains its error message."""
-    file = installation.folder / "past.json"
+    file = installation.directory / "past.json"
     file.write_text(json.dumps(asdict(plan)))
     installation.control_plane.run(
         "generate-past", file, *options, seconds=GENERATION_TIMEOUT_SECONDS
@@ -127,7 +127,7 @@ def generate_history(installation: Installation, plan: HistoryPlan, *options: st
 
 def generate_history_with_checks(installation: Installation, plan: HistoryPlan) -> ChecksBySeries:
     """Generates the history, and returns each series' checks in chronological order."""
-    file = installation.folder / "checks.csv"
+    file = installation.directory / "checks.csv"
     generate_history(installation, plan, "--checks", str(file))
     checks: ChecksBySeries = defaultdict(list)
     with file.open() as lines:

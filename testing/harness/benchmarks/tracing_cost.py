@@ -15,12 +15,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import geometric_mean
 
-from harness.api import STORED
+from harness.api import STORED_RESULTS_METRIC
 from harness.clock import sleep, wait_for
 from harness.collector import Collector
-from harness.http_servers import PATH
+from harness.http_servers import PATH_HEADER
 from harness.installation import Installation, new_installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 MAX_CPU_RATIO = 1.03
 CHECK_INTERVAL_SECONDS = 5
@@ -73,13 +73,15 @@ class MeasuredInstallation:
         assert self.api.call("POST", "apply", {"source": "cost", "resources": resources})["applied"]
 
     async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
-        self.requested_paths.add(headers[PATH])
+        self.requested_paths.add(headers[PATH_HEADER])
         self.traced_requests += "traceparent" in headers
         return 200
 
     def usage(self) -> CpuUsage:
         return CpuUsage(
-            self.control_plane.cpu_seconds(), self.agent.cpu_seconds(), self.api.metric(STORED)
+            self.control_plane.cpu_seconds(),
+            self.agent.cpu_seconds(),
+            self.api.metric(STORED_RESULTS_METRIC),
         )
 
 
@@ -108,7 +110,7 @@ def measure(
         wait_for(
             "a check of every monitor",
             lambda: len(untraced.requested_paths) == len(traced.requested_paths) == monitors,
-            START_DEADLINE,
+            START_TIMEOUT,
         )
         sleep(WARM_UP_SECONDS)
 

@@ -13,7 +13,7 @@ from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..clock import Broken
+from ..clock import HarnessError
 from ..installation import Installation
 from .cases import all_cases, create_dependencies, require_coverage
 from .client import Client, Json, run_command
@@ -48,7 +48,7 @@ class Workspace:
         (self.directory / file).write_text(guide_code_block(language))
         output = run_command(self.directory, interpreter, file, env=self.env)
         if output != guide_code_block("text"):
-            raise Broken(f"the guide's example printed {output!r}")
+            raise HarnessError(f"the guide's example printed {output!r}")
 
     def run_round_trips(self, client: Client) -> None:
         create_dependencies(self.installation.api)
@@ -60,11 +60,11 @@ class Workspace:
             try:
                 round_trips.check(case)
             # The Python models raise ValueError when they reject a value.
-            except (Broken, ValueError) as error:
+            except (HarnessError, ValueError) as error:
                 failures.append(f"{case.collection} {case.body.get('name', '')}: {error}")
 
         if failures:
-            raise Broken("\n".join(failures))
+            raise HarnessError("\n".join(failures))
         round_trips.check_other_responses()
         round_trips.check_user_and_organisation()
         print(f"{len(cases)} resources, a user and the organisation kept every field")
@@ -125,7 +125,7 @@ def check_language(language: str, binaries: Path, directory: Path) -> None:
         installation.control_plane.start_and_wait()
         installation.control_plane.shut_down()
         installation.control_plane.start_and_wait("--roles", "api")
-        installation.sign_in()
+        installation.set_up_account()
 
         document = installation.api.call("GET", "openapi.json")
         (directory / "openapi.json").write_text(json.dumps(document))
@@ -152,7 +152,7 @@ def main() -> int:
         try:
             check_language(language, arguments.binaries, arguments.output.resolve() / language)
             print(f"{language}: passed")
-        except Broken as error:
+        except HarnessError as error:
             print(f"{language}: FAILED\n{error}")
             status = 1
     return status

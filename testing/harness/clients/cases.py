@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
 from ..api import Api
-from ..clock import Broken
+from ..clock import HarnessError
 from .client import Json
 from .monitors import MONITORS, NESTED_PATCHES, TARGET_URL
 
@@ -266,4 +266,4 @@ def require_coverage(cases: list[ResourceCase], document: Json) -> None:
         for name in (case.collection, f"{case.collection} {case.body.get('kind')}")
     }
     if missing := required - covered - {"people"}:
-        raise Broken(f"add a case for: {', '.join(sorted(missing))}")
+        raise HarnessError(f"add a case for: {', '.join(sorted(missing))}")

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol
 
-from ..clock import Broken
+from ..clock import HarnessError
 
 Json = dict[str, Any]
 
@@ -32,5 +32,7 @@ def run_command(directory: Path, *command: str, env: dict[str, str] | None = Non
         command, cwd=directory, env=env, capture_output=True, text=True, check=False
     )
     if result.returncode != 0:
-        raise Broken(f"{' '.join(command)} failed:\n{result.stdout[-6000:]}{result.stderr[-6000:]}")
+        raise HarnessError(
+            f"{' '.join(command)} failed:\n{result.stdout[-6000:]}{result.stderr[-6000:]}"
+        )
     return result.stdout

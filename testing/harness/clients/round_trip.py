@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from ..api import OWNER, Api
-from ..clock import Broken
+from ..api import OWNER_CREDENTIALS, Api
+from ..clock import HarnessError
 from .cases import ResourceCase
 from .client import Call, Client, Json
 
@@ -38,7 +38,7 @@ def assert_fields_match(step: str, expected: Json, actual: Json, allow_extra: bo
         if actual_fields.get(path) != expected_fields.get(path)
     ]
     if mismatches:
-        raise Broken(f"{step}: {'; '.join(mismatches)}")
+        raise HarnessError(f"{step}: {'; '.join(mismatches)}")
 
 
 def apply_merge_patch(original: Any, patch: Any) -> Any:
@@ -65,7 +65,7 @@ class RoundTrips:
     def send(self, call: Call, expected: tuple[int, ...] = (200, 201, 204)) -> Any:
         status, response = self.client.send(call)
         if status not in expected:
-            raise Broken(
+            raise HarnessError(
                 f"{call.operation} (merge={call.merge}) returned HTTP {status}, "
                 f"not {expected}: {response}"
             )
@@ -82,7 +82,7 @@ class RoundTrips:
         assert_fields_match("GET", stored, fetched, allow_extra=True)
 
         if not self.send(Call(collection["get"]))["items"]:
-            raise Broken("the list is empty")
+            raise HarnessError("the list is empty")
 
         if "put" in item:
             self.check_updates(case, stored, fetched)
@@ -90,9 +90,9 @@ class RoundTrips:
             assert_fields_match("POST", case.body, stored, allow_extra=True)
 
         self.send(Call(item["delete"], resource_id))
-        status, text = self.api.exchange("GET", f"/api/v1/{path}")
+        status, text = self.api.raw_request("GET", f"/api/v1/{path}")
         if status != 404 and json.loads(text).get("state") != "expired":
-            raise Broken(f"DELETE left {text.decode()}")
+            raise HarnessError(f"DELETE left {text.decode()}")
 
     def check_updates(self, case: ResourceCase, stored: Json, fetched: Json) -> None:
         item = self.operations(f"{case.collection}/{{id}}")
@@ -142,7 +142,7 @@ class RoundTrips:
                 is_json
                 and "security" not in operation
                 and "{" not in path
-                and self.api.accepts(path)
+                and self.api.responds_ok(path)
             ):
                 self.send(Call(operation["operationId"]))
 
@@ -154,7 +154,7 @@ class RoundTrips:
         Api(self.api.address).call(
             "POST",
             "auth/join",
-            {"token": invitation.partition("#")[2], "password": OWNER["password"]},
+            {"token": invitation.partition("#")[2], "password": OWNER_CREDENTIALS["password"]},
         )
 
         user_id = next(
@@ -170,5 +170,5 @@ class RoundTrips:
             assert_fields_match(f"change_{noun}", fetched, self.api.call("GET", path))
 
         self.send(Call("remove_person", user_id))
-        if self.api.accepts(f"/api/v1/people/{user_id}"):
-            raise Broken("the removed user still exists")
+        if self.api.responds_ok(f"/api/v1/people/{user_id}"):
+            raise HarnessError("the removed user still exists")

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from harness.clock import Broken
+from harness.clock import HarnessError
 
 from . import graphql, newman, public
 from .environment import Environment, new_environment
@@ -36,7 +36,7 @@ def report_problems(title: str, problems: Iterator[str]) -> int:
         for problem in problems:
             print(f"  WRONG: {problem}")
             problem_count += 1
-    except Broken as error:
+    except HarnessError as error:
         print(f"  BROKEN: {error}")
         problem_count += 1
     return problem_count

@@ -8,10 +8,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from harness.addresses import free_address, listens, split
-from harness.clock import Broken, wait_for
+from harness.addresses import free_address, is_listening, split_address
+from harness.clock import HarnessError, wait_for
 from harness.installation import Installation, new_installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 COMMAND_TIMEOUT_SECONDS = 300.0
 TEST_FAILED_EXIT_CODE = 8
@@ -45,7 +45,7 @@ class Cli:
 
         if result.returncode not in codes:
             command_line = " ".join(map(str, arguments))
-            raise Broken(
+            raise HarnessError(
                 f"`hyperverge {command_line}` exits with {result.returncode}:\n"
                 f"{result.stdout}{result.stderr}"
             )
@@ -84,25 +84,27 @@ class Environment:
     ) -> str:
         """Runs Python from the frameworks' virtualenv, and waits until it listens on `address`."""
         settings = (f"{name}={value}" for name, value in variables.items())
-        log = f"server-{split(address)[1]}.log"
+        log = f"server-{split_address(address)[1]}.log"
         process = self.installation.spawn(
             ["env", *settings, self.tools / "venv/bin/python", *arguments], log
         )
         wait_for(
             f"a server at {address}",
-            lambda: listens(address) or process.poll() is not None,
-            START_DEADLINE,
+            lambda: is_listening(address) or process.poll() is not None,
+            START_TIMEOUT,
         )
 
         if process.poll() is not None:
-            raise Broken(f"a server has ended:\n{(self.installation.folder / log).read_text()}")
+            raise HarnessError(
+                f"a server has ended:\n{(self.installation.directory / log).read_text()}"
+            )
         return address
 
     def free_address(self) -> str:
         return free_address(next(self.installation.target_hosts))
 
     def start_uvicorn(self, app: str, variables: Mapping[str, str]) -> str:
-        host, port = split(address := self.free_address())
+        host, port = split_address(address := self.free_address())
         arguments = [
             "-m",
             "uvicorn",
@@ -124,5 +126,5 @@ def new_environment(bin_dir: Path, tools: Path) -> Iterator[Environment]:
             "HYPERVERGE_TOKEN": installation.api.token,
         }
         yield Environment(
-            installation, Cli(installation.programs, installation.folder, session), tools
+            installation, Cli(installation.bin_dir, installation.directory, session), tools
         )

@@ -74,7 +74,7 @@ def start_django(env: Environment, proxy: Proxy) -> ApiUnderTest:
         variables = {
             "RELEASE": release,
             "TOKEN": token,
-            "DATABASE": str(env.installation.folder / "library.db"),
+            "DATABASE": str(env.installation.directory / "library.db"),
         }
         address = env.free_address()
         proxy.upstream = env.start_python_server(

@@ -8,10 +8,10 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from harness.addresses import split
+from harness.addresses import split_address
 from harness.api import Api
 from harness.clock import wait_for
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 from .environment import COMMAND_TIMEOUT_SECONDS, Environment
 from .frameworks import ApiUnderTest, SampleOperation, SecondRelease
@@ -80,7 +80,7 @@ def start_server(env: Environment, proxy: Proxy) -> str:
     bin_dir = env.tools / "gitea/bin"
     directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="gitea-")))
     proxy.upstream = env.free_address()
-    host, port = split(proxy.upstream)
+    host, port = split_address(proxy.upstream)
     (directory / "app.ini").write_text(
         CONFIG_TEMPLATE.format(host=host, port=port, public=proxy.address)
     )
@@ -114,7 +114,7 @@ def start_server(env: Environment, proxy: Proxy) -> str:
         "admin", "user", "generate-access-token", "--username", "ada", "--scopes", "all", "--raw"
     ).split()[-1]
     env.installation.spawn([*command, "web"], "gitea.log")
-    wait_for("Gitea", lambda: api.accepts("/api/v1/version"), START_DEADLINE)
+    wait_for("Gitea", lambda: api.responds_ok("/api/v1/version"), START_TIMEOUT)
 
     for path, body in SAMPLE_CONTENT.items():
         api.call("POST", path, body)

@@ -20,9 +20,9 @@ CASES: dict[str, tuple[dict[str, object], str | None]] = {
 
 def find_problems(env: Environment) -> Iterator[str]:
     address = env.start_uvicorn("books", {})
-    file = env.installation.folder / "graphql.json"
+    file = env.installation.directory / "graphql.json"
     for name, (request, error) in CASES.items():
-        status, _ = Api(address).exchange("POST", "/", request)
+        status, _ = Api(address).raw_request("POST", "/", request)
         monitor = {
             "kind": "Monitor",
             "name": name,

@@ -11,7 +11,7 @@ from .target import FAULTS, Target
 
 def run_newman(env: Environment) -> dict[str, str]:
     """Runs newman, and returns the first error of each failing request, by monitor key."""
-    report = env.installation.folder / "newman.json"
+    report = env.installation.directory / "newman.json"
     command = [
         f"{env.tools}/newman/node_modules/.bin/newman",
         "run",
@@ -40,7 +40,7 @@ def run_newman(env: Environment) -> dict[str, str]:
 
 def find_problems(env: Environment) -> Iterator[str]:
     address = env.free_address()
-    directory = env.installation.folder
+    directory = env.installation.directory
     groups = requests_by_monitor()
     target = Target(address, env.installation.cleanup)
     (directory / "collection.json").write_text(json.dumps(build_collection()))

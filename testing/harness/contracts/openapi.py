@@ -4,9 +4,9 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from harness.api import STORED
+from harness.api import STORED_RESULTS_METRIC
 from harness.clock import wait_for
-from harness.limits import SETTLE_DEADLINE
+from harness.limits import SETTLE_TIMEOUT
 
 from .environment import Environment
 from .frameworks import ApiUnderTest
@@ -29,7 +29,7 @@ class OpenApiScenario:
         self.proxy = Proxy(env.free_address(), env.installation.cleanup)
         self.api_under_test = start(env, self.proxy)
         self.cli.variables |= self.api_under_test.credentials
-        self.directory = env.installation.folder / "monitors"
+        self.directory = env.installation.directory / "monitors"
         self.directory.mkdir()
         (self.directory / "_defaults.yaml").write_text(
             DEFAULTS_TEMPLATE.format(self.api_under_test.interval)
@@ -60,7 +60,7 @@ class OpenApiScenario:
         wait_for(
             f"{monitor} to be {' or '.join(verdicts)}",
             lambda: self.verdicts()[monitor] in verdicts,
-            SETTLE_DEADLINE,
+            SETTLE_TIMEOUT,
         )
 
     def import_and_apply(self, *options: str) -> str:
@@ -74,8 +74,14 @@ class OpenApiScenario:
 
     def check_all_up(self) -> Iterator[str]:
         """Waits for several checks of each enabled monitor, and reports those that aren't up."""
-        target_count = self.api.metric(STORED) + CHECKS_PER_MONITOR * len(self.verdicts())
-        wait_for("the checks", lambda: self.api.metric(STORED) >= target_count, SETTLE_DEADLINE)
+        target_count = self.api.metric(STORED_RESULTS_METRIC) + CHECKS_PER_MONITOR * len(
+            self.verdicts()
+        )
+        wait_for(
+            "the checks",
+            lambda: self.api.metric(STORED_RESULTS_METRIC) >= target_count,
+            SETTLE_TIMEOUT,
+        )
         yield from (
             f"{name} is {verdict}" for name, verdict in self.verdicts().items() if verdict != "up"
         )

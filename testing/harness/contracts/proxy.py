@@ -9,8 +9,8 @@ from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-from harness.addresses import split
-from harness.limits import REQUEST_DEADLINE
+from harness.addresses import split_address
+from harness.limits import REQUEST_TIMEOUT
 
 UNFORWARDED_HEADERS = ("connection", "content-length", "transfer-encoding")
 
@@ -66,7 +66,7 @@ class Server(ThreadingHTTPServer):
 
 
 def serve(address: str, handler: type[QuietHandler], cleanup: ExitStack) -> None:
-    server = cleanup.enter_context(Server(split(address), handler))
+    server = cleanup.enter_context(Server(split_address(address), handler))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     cleanup.callback(server.shutdown)
 
@@ -96,7 +96,7 @@ class Proxy:
         serve(address, Handler, cleanup)
 
     def respond(self, target: str, headers: dict[str, str]) -> Response:
-        with closing(HTTPConnection(self.upstream, timeout=REQUEST_DEADLINE)) as connection:
+        with closing(HTTPConnection(self.upstream, timeout=REQUEST_TIMEOUT)) as connection:
             connection.request("GET", target, headers=headers)
             upstream_response = connection.getresponse()
             forwarded_headers = {

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from harness.addresses import free_address
-from harness.clock import Broken, wait_for
-from harness.limits import SETTLE_DEADLINE, STOP_DEADLINE
+from harness.clock import HarnessError, wait_for
+from harness.limits import SETTLE_TIMEOUT, STOP_TIMEOUT
 
 
 class Cluster:
@@ -47,7 +47,7 @@ class Cluster:
     def kill(self, program: str) -> None:
         process = self.processes.pop(program)
         process.kill()
-        process.wait(STOP_DEADLINE)
+        process.wait(STOP_TIMEOUT)
 
     def start_api_server(self) -> None:
         host, port = self.address.split(":")
@@ -69,7 +69,7 @@ class Cluster:
         wait_for(
             "the API server",
             lambda: self.try_kubectl("get", "--raw", "/readyz").returncode == 0,
-            SETTLE_DEADLINE,
+            SETTLE_TIMEOUT,
         )
 
     def try_kubectl(self, *arguments: str, text: str = "") -> "subprocess.CompletedProcess[str]":
@@ -89,7 +89,7 @@ class Cluster:
     def kubectl(self, *arguments: str, text: str = "") -> str:
         result = self.try_kubectl(*arguments, text=text)
         if result.returncode != 0:
-            raise Broken(f"kubectl {' '.join(arguments)}: {result.stderr}")
+            raise HarnessError(f"kubectl {' '.join(arguments)}: {result.stderr}")
         return result.stdout
 
     def create(self, objects: Sequence[Mapping[str, object]]) -> None:

@@ -7,7 +7,7 @@ from contextlib import closing
 from pathlib import Path
 
 from harness.clock import sleep, wait_for
-from harness.limits import SETTLE_DEADLINE
+from harness.limits import SETTLE_TIMEOUT
 
 from .cluster import Cluster
 from .discovery_runner import DiscoveryRunner, run_with_installation
@@ -253,13 +253,13 @@ class DiscoveryScenarios:
         wait_for(
             "the refusal",
             lambda: "403" in self.discovery.run(*arguments, "--prune").stderr,
-            SETTLE_DEADLINE,
+            SETTLE_TIMEOUT,
         )
         assert sum(self.discovery.enabled_by_target("shop").values()) == BULK_INGRESS_COUNT
 
 
 def run_scenario(discovery: DiscoveryRunner) -> None:
-    with closing(Cluster(discovery.installation.folder)) as cluster:
+    with closing(Cluster(discovery.installation.directory)) as cluster:
         cluster.open()
         check_chart_is_accepted(cluster)
         scenarios = DiscoveryScenarios(discovery, cluster)

@@ -8,7 +8,7 @@ from .discovery_runner import DiscoveryRunner, run_with_installation
 
 
 def check_file_discovery(discovery: DiscoveryRunner) -> None:
-    file = discovery.installation.folder / "targets.json"
+    file = discovery.installation.directory / "targets.json"
     first = discovery.url("/first")
     second = discovery.url("/second")
 
@@ -57,7 +57,7 @@ def check_file_discovery(discovery: DiscoveryRunner) -> None:
 
 def check_invalid_targets_are_skipped(discovery: DiscoveryRunner) -> None:
     api = discovery.installation.api
-    directory = discovery.installation.folder
+    directory = discovery.installation.directory
     file = directory / "teams.json"
     template = directory / "template.yaml"
     template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
@@ -98,7 +98,9 @@ def check_invalid_targets_are_skipped(discovery: DiscoveryRunner) -> None:
 
 
 def check_invalid_replacement_keeps_old_monitor(discovery: DiscoveryRunner) -> None:
-    file, template = (discovery.installation.folder / name for name in ("moves.json", "moves.yaml"))
+    file, template = (
+        discovery.installation.directory / name for name in ("moves.json", "moves.yaml")
+    )
     template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
 
     kept = discovery.url("/kept")
@@ -148,7 +150,7 @@ class HttpSdHandler(BaseHTTPRequestHandler):
 def check_http_discovery(discovery: DiscoveryRunner) -> None:
     server = ThreadingHTTPServer(("127.0.0.1", 0), HttpSdHandler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    token = discovery.installation.folder / "token"
+    token = discovery.installation.directory / "token"
     token.write_text("made-up\n")
 
     first, second, third = (discovery.url(f"/listed-{number}") for number in range(3))
@@ -174,7 +176,7 @@ def check_http_discovery(discovery: DiscoveryRunner) -> None:
         HttpSdHandler.targets = ()
         discovery.wait_for_output("the server returned HTTP 503")
         assert discovery.enabled_by_target("server") == {first: True, second: True}
-        with discovery.installation.control_plane_absent(kill=True):
+        with discovery.installation.control_plane_stopped(kill=True):
             HttpSdHandler.targets = (first, third)
             discovery.wait_for_output("is not reachable")
         discovery.wait_for_output("the target is no longer listed")

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from harness.clock import wait_for
-from harness.http_servers import PATH
+from harness.http_servers import PATH_HEADER
 from harness.installation import Installation, new_installation
-from harness.limits import SETTLE_DEADLINE, STOP_DEADLINE
+from harness.limits import SETTLE_TIMEOUT, STOP_TIMEOUT
 
 
 class DiscoveryRunner:
@@ -19,7 +19,7 @@ class DiscoveryRunner:
         self.installation = installation
         self.first_check_times: dict[str, float] = {}
         self.address = installation.servers.listen("127.0.0.1", self.handle_check)
-        self.log = installation.folder / "discover.log"
+        self.log = installation.directory / "discover.log"
         response = installation.api.call(
             "POST", "api-tokens", {"name": "discovery", "role": "editor"}
         )
@@ -28,10 +28,10 @@ class DiscoveryRunner:
             "HYPERVERGE_URL": f"http://{installation.api.address}",
             "HYPERVERGE_TOKEN": token,
         }
-        self.command = [str(installation.programs / "hyperverge"), "discover"]
+        self.command = [str(installation.bin_dir / "hyperverge"), "discover"]
 
     async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
-        self.first_check_times.setdefault(headers[PATH], time.time())
+        self.first_check_times.setdefault(headers[PATH_HEADER], time.time())
         return 200
 
     def url(self, path: str) -> str:
@@ -55,7 +55,7 @@ class DiscoveryRunner:
             yield
         finally:
             process.terminate()
-            process.wait(STOP_DEADLINE)
+            process.wait(STOP_TIMEOUT)
             print(self.log.read_text(), end="")
         assert process.returncode == 0, f"discover ended with {process.returncode}"
 
@@ -74,18 +74,18 @@ class DiscoveryRunner:
         wait_for(
             f"the monitors {states}",
             lambda: self.enabled_by_target(source) == states,
-            SETTLE_DEADLINE,
+            SETTLE_TIMEOUT,
         )
 
     def wait_for_output(self, text: str, count: int = 1) -> None:
         wait_for(
             f"`{text}` in the output",
             lambda: self.log.read_text().count(text) >= count,
-            SETTLE_DEADLINE,
+            SETTLE_TIMEOUT,
         )
 
     def wait_for_check(self, path: str) -> float:
-        wait_for(f"a check of {path}", lambda: path in self.first_check_times, SETTLE_DEADLINE)
+        wait_for(f"a check of {path}", lambda: path in self.first_check_times, SETTLE_TIMEOUT)
         return self.first_check_times[path]
 
 

@@ -13,11 +13,11 @@ from collections.abc import Mapping
 from math import inf
 from pathlib import Path
 
-from harness.alerting import SERVICES, TEAMS, Alerting, channels_of
-from harness.clock import Broken, duration, sleep_until, wait_for
-from harness.http_servers import PATH
+from harness.alerting import SERVICES, TEAMS, AlertReceivers, team_channels
+from harness.clock import HarnessError, format_duration, sleep_until, wait_for
+from harness.http_servers import PATH_HEADER
 from harness.installation import Installation, new_installation
-from harness.limits import REGIONS, SETTLE_DEADLINE
+from harness.limits import REGIONS, SETTLE_TIMEOUT
 from harness.spans import Span, State
 from harness.timeline.limits import WARN_LATENCY
 from harness.timeline.log import Fault, MonitorLog
@@ -49,14 +49,14 @@ class MonitoredService:
 
 def check_team_routing(installation: Installation) -> None:
     host = next(installation.target_hosts)
-    alerting = Alerting(installation)
-    warn = {"latency": duration(WARN_LATENCY)}
+    alerting = AlertReceivers(installation)
+    warn = {"latency": format_duration(WARN_LATENCY)}
     services = {
         team: MonitoredService(
             installation,
             team,
             host,
-            {"notify": channels_of(team), "labels": {"owner": team}, "warn": warn},
+            {"notify": team_channels(team), "labels": {"owner": team}, "warn": warn},
         )
         for team in TEAMS
     }
@@ -75,8 +75,8 @@ def check_team_routing(installation: Installation) -> None:
             }
 
         try:
-            wait_for("the right alerts", lambda: open_alerts() == expected, SETTLE_DEADLINE)
-        except Broken:
+            wait_for("the right alerts", lambda: open_alerts() == expected, SETTLE_TIMEOUT)
+        except HarnessError:
             raise AssertionError(
                 f"red {red}, blue {blue}: these alerts are wrong: {open_alerts() ^ expected}"
             ) from None
@@ -93,7 +93,7 @@ def check_escalation(installation: Installation) -> None:
     incidents = list[str]()
 
     async def receive_webhook(headers: Mapping[str, str], body: bytes) -> int:
-        arrival_times.setdefault(headers[PATH].strip("/"), time.time())
+        arrival_times.setdefault(headers[PATH_HEADER].strip("/"), time.time())
         incidents.append(json.loads(body)["data"]["incident_id"])
         return 200
 
@@ -106,17 +106,17 @@ def check_escalation(installation: Installation) -> None:
         )
 
     steps = [
-        {"after": duration(after), "channels": [name]}
+        {"after": format_duration(after), "channels": [name]}
         for after, name in zip(ESCALATION_DELAYS, names[1:])
     ]
     api.create("routes", {"name": "all", "channels": names[:1], "escalate": steps})
     MonitoredService(installation, "shop", next(installation.target_hosts), {}).set_state("down")
 
-    wait_for("the first step", lambda: names[1] in arrival_times, SETTLE_DEADLINE)
-    with installation.control_plane_absent(kill=True):
+    wait_for("the first step", lambda: names[1] in arrival_times, SETTLE_TIMEOUT)
+    with installation.control_plane_stopped(kill=True):
         pass
     restarted_at = time.time()
-    wait_for("the third step", lambda: names[3] in arrival_times, SETTLE_DEADLINE)
+    wait_for("the third step", lambda: names[3] in arrival_times, SETTLE_TIMEOUT)
     api.call("POST", f"incidents/{incidents[0]}/acknowledge")
 
     acknowledged_at = time.time()

@@ -18,7 +18,7 @@ from pathlib import Path
 from threading import Event, Thread
 
 from harness.clock import sleep, wait_for
-from harness.fleet.routers import HOST, Namespace, ip, open_host
+from harness.fleet.routers import HOST, Namespace, add_host_addresses, ip
 from harness.installation import Installation
 
 MONITOR_COUNT = 200
@@ -149,7 +149,7 @@ def main() -> int:
 
     options = parser.parse_args()
 
-    open_host()
+    add_host_addresses()
     with ExitStack() as stack:
         namespace = Namespace(stack)
         connect_lossy_link(namespace)

@@ -11,7 +11,7 @@ from harness.addresses import free_address
 from harness.api import Api
 from harness.clock import sleep, wait_for
 from harness.installation import Installation, new_installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 MONITOR_COUNT = 200
 CHECK_INTERVAL_SECONDS = 10
@@ -77,7 +77,7 @@ def main() -> int:
             ["node", Path(__file__).with_suffix(".mjs"), provider.address, CLIENT_SECRET],
             "provider.log",
         )
-        wait_for("the provider", lambda: provider.accepts("/log"), START_DEADLINE)
+        wait_for("the provider", lambda: provider.responds_ok("/log"), START_TIMEOUT)
         installation.connect_agent("east")
         run_scenario(installation, provider, options.minutes)
     return 0

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from harness.clock import sleep, wait_for
 from harness.installation import SHORT_WAITS, Installation
-from harness.limits import SETTLE_DEADLINE
+from harness.limits import SETTLE_TIMEOUT
 
 from .secret_target import SecretTarget
 from .vault_and_moto import Moto, Vault
@@ -36,7 +36,7 @@ SETTINGS = {
 def check_sources_rejected(installation: Installation, sources: list[str]) -> None:
     for source in sources:
         secret = {"name": "other", "hosts": ["shop.example"], "source": source}
-        status, text = installation.api.exchange("POST", "/api/v1/secrets", secret)
+        status, text = installation.api.raw_request("POST", "/api/v1/secrets", secret)
         assert 400 <= status < 500 and b"[secrets] allow" in text, (source, status, text)
         print(f"{source}: refused with {status}")
 
@@ -70,7 +70,7 @@ def time_notification(
     start = time.time()
     count_before = len(installation.notifications)
     trigger()
-    wait_for(expected, lambda: len(installation.notifications) > count_before, SETTLE_DEADLINE)
+    wait_for(expected, lambda: len(installation.notifications) > count_before, SETTLE_TIMEOUT)
     sleep(DUPLICATE_WAIT_SECONDS)
 
     arrived = list(installation.notifications.values())[count_before:]
@@ -148,7 +148,7 @@ def main() -> int:
         if options.released:
             installation.revoke(installation.agents["east"])
             installation.agents.pop("east").stop(kill=True)
-            installation.programs = options.released.resolve()
+            installation.bin_dir = options.released.resolve()
             installation.connect_agent("west")
             rotate_through_api(installation, "released-agent")
     return 0

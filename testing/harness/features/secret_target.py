@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from harness.clock import sleep, sleep_until, wait_for
-from harness.http_servers import PATH
+from harness.http_servers import PATH_HEADER
 from harness.installation import Installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 MONITOR_COUNT = 50
 CHECK_INTERVAL_SECONDS = 2
@@ -40,7 +40,7 @@ class SecretTarget:
     async def handle(self, headers: Mapping[str, str], _body: bytes) -> int:
         value = headers.get("authorization", "").removeprefix("Bearer ")
         check = ReceivedCheck(time.time(), value, value in self.accepted_values)
-        self.checks.setdefault(headers[PATH], []).append(check)
+        self.checks.setdefault(headers[PATH_HEADER], []).append(check)
         return 200 if check.is_accepted else 401
 
     def start_monitors(self, value_or_source: Mapping[str, str]) -> None:
@@ -59,7 +59,7 @@ class SecretTarget:
         ]
         self.api.call("POST", "apply", {"source": self.name, "resources": resources})
         wait_for(
-            "a check of each monitor", lambda: len(self.checks) == MONITOR_COUNT, START_DEADLINE
+            "a check of each monitor", lambda: len(self.checks) == MONITOR_COUNT, START_TIMEOUT
         )
         sleep(2 * CHECK_INTERVAL_SECONDS)
 

@@ -7,10 +7,10 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from harness.alerting import SERVICES, Alerting, channels_of
+from harness.alerting import SERVICES, AlertReceivers, team_channels
 from harness.clock import wait_for
 from harness.installation import Installation, new_installation
-from harness.limits import REGIONS, SETTLE_DEADLINE
+from harness.limits import REGIONS, SETTLE_TIMEOUT
 from harness.timeline.log import MonitorLog
 from harness.timeline.target import target_handler
 
@@ -33,7 +33,7 @@ class TokenServer(BaseHTTPRequestHandler):
 def run_scenario(installation: Installation) -> None:
     api = installation.api
     host = next(installation.target_hosts)
-    alerting = Alerting(installation)
+    alerting = AlertReceivers(installation)
     server = ThreadingHTTPServer((host, 0), TokenServer)
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
@@ -46,7 +46,7 @@ def run_scenario(installation: Installation) -> None:
         url = f"http://{target_address}/"
         common_fields = {
             "http": {"auth": {"oauth2": client}},
-            "notify": ["hook", *channels_of("red")],
+            "notify": ["hook", *team_channels("red")],
         }
         api.create(
             "monitors",
@@ -62,19 +62,19 @@ def run_scenario(installation: Installation) -> None:
             incident.get("group") for incident in incidents
         )
 
-    wait_for("the first checks", lambda: all_verdicts_are("up"), SETTLE_DEADLINE)
+    wait_for("the first checks", lambda: all_verdicts_are("up"), SETTLE_TIMEOUT)
     TOKEN_SERVER_DOWN.set()
     wait_for(
         "the alerts",
         lambda: all_incidents_grouped() and len(alerting.alerts) >= len(SERVICES),
-        SETTLE_DEADLINE,
+        SETTLE_TIMEOUT,
     )
     assert all_verdicts_are("unknown"), "a monitor without a token has a verdict"
     TOKEN_SERVER_DOWN.clear()
     wait_for(
         "the end of the alerts",
         lambda: all_verdicts_are("up") and not alerting.open_alerts(),
-        SETTLE_DEADLINE,
+        SETTLE_TIMEOUT,
     )
 
     notifications = list(installation.notifications.values())

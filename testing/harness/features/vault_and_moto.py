@@ -11,8 +11,8 @@ from pathlib import Path
 
 from harness.addresses import free_address
 from harness.api import Api
-from harness.clock import Broken, wait_for
-from harness.limits import REQUEST_DEADLINE, START_DEADLINE
+from harness.clock import HarnessError, wait_for
+from harness.limits import REQUEST_TIMEOUT, START_TIMEOUT
 from harness.programs import Config
 
 VAULT_TOKEN = "made-up-token"
@@ -52,8 +52,8 @@ class Vault(IsolatedServer):
     def wait_until_ready(self) -> None:
         wait_for(
             "Vault",
-            lambda: self.api.accepts("/v1/secret/config") and bool(self.unseal_keys()),
-            START_DEADLINE,
+            lambda: self.api.responds_ok("/v1/secret/config") and bool(self.unseal_keys()),
+            START_TIMEOUT,
         )
 
     def settings(self) -> Config:
@@ -91,7 +91,7 @@ class Moto(IsolatedServer):
         super().__init__(["moto_server", "--host", host, "--port", port], directory / "moto", keys)
 
     def wait_until_ready(self) -> None:
-        wait_for("moto", lambda: self.api.accepts("/moto-api/"), START_DEADLINE)
+        wait_for("moto", lambda: self.api.responds_ok("/moto-api/"), START_TIMEOUT)
 
     def settings(self) -> Config:
         return {
@@ -118,10 +118,10 @@ class Moto(IsolatedServer):
             "content-type": "application/x-amz-json-1.1",
             "x-amz-target": f"secretsmanager.{action}",
         }
-        with closing(HTTPConnection(self.api.address, timeout=REQUEST_DEADLINE)) as connection:
+        with closing(HTTPConnection(self.api.address, timeout=REQUEST_TIMEOUT)) as connection:
             connection.request("POST", "/", json.dumps(body), headers)
             response = connection.getresponse()
             if response.status != 200:
-                raise Broken(
+                raise HarnessError(
                     f"moto answers {action} with {response.status}: {response.read().decode()}"
                 )

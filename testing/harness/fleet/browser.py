@@ -5,7 +5,7 @@ import os
 from collections.abc import Mapping
 from subprocess import PIPE, Popen
 
-from harness.api import OWNER
+from harness.api import OWNER_CREDENTIALS
 
 from .case import REPO_ROOT, TIMEOUT, FleetCase
 
@@ -16,8 +16,8 @@ class Browser:
     def __init__(self, case: FleetCase, script: str) -> None:
         environment = os.environ | {
             "BASE": f"http://{case.installation.address}",
-            "EMAIL": OWNER["email"],
-            "PASSWORD": OWNER["password"],
+            "EMAIL": OWNER_CREDENTIALS["email"],
+            "PASSWORD": OWNER_CREDENTIALS["password"],
             "MODULES": str(REPO_ROOT / "control-plane/console"),
             "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
         }

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from harness.clock import wait_for
-from harness.http_servers import PATH
+from harness.http_servers import PATH_HEADER
 from harness.installation import Installation
 from harness.limits import WAIT_TIMEOUT
 from harness.programs import Config
@@ -46,7 +46,7 @@ class FleetCase(unittest.TestCase):
     host = "127.0.0.1"
 
     def setUp(self) -> None:
-        self.folder = Path(
+        self.directory = Path(
             self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-fleet-"))
         )
         self.addCleanup(self.attach_logs)
@@ -54,7 +54,7 @@ class FleetCase(unittest.TestCase):
         self.notifications: list[Any] = []
         self.failing: set[str] = set()
         self.installation = Installation(
-            BIN_DIR, self.folder, DEFAULT_SETTINGS, self.host, self.record_notification
+            BIN_DIR, self.directory, DEFAULT_SETTINGS, self.host, self.record_notification
         )
         self.addCleanup(self.installation.servers.stop)
         self.addCleanup(self.installation.close)
@@ -65,7 +65,7 @@ class FleetCase(unittest.TestCase):
 
     def attach_logs(self) -> None:
         """Logs the tail of each process's log, which pytest shows if the test fails."""
-        for log in sorted(self.folder.glob("*.log")):
+        for log in sorted(self.directory.glob("*.log")):
             lines = log.read_text(errors="replace").splitlines()
             tail = [line for line in lines if '"request"' not in line][-LOG_TAIL_LINES:]
             logging.getLogger(log.name).warning("\n%s", "\n".join(tail))
@@ -76,7 +76,7 @@ class FleetCase(unittest.TestCase):
         return 500 if monitor in self.failing else 200
 
     async def record_notification(self, headers: Mapping[str, str], body: bytes) -> int:
-        self.notifications.append(json.loads(body) if body else headers[PATH])
+        self.notifications.append(json.loads(body) if body else headers[PATH_HEADER])
         return 200
 
     def start_control_plane(self, settings: Config | None = None) -> None:

@@ -30,19 +30,19 @@ class ClientProfile:
 
 
 class CertificateAuthority:
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.certificate_path = folder / "authority.pem"
-        create_certificate(folder, "authority", days=365)
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.certificate_path = directory / "authority.pem"
+        create_certificate(directory, "authority", days=365)
 
     def issue(self, name: str, days: int) -> ssl.SSLContext:
         """Issues a wildcard certificate for `DOMAIN`, and returns a server context that uses it."""
         create_certificate(
-            self.folder, name, alt_name=f"DNS:*.{DOMAIN}", issuer="authority", days=days
+            self.directory, name, alt_name=f"DNS:*.{DOMAIN}", issuer="authority", days=days
         )
 
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(self.folder / f"{name}.pem", self.folder / f"{name}.key")
+        context.load_cert_chain(self.directory / f"{name}.pem", self.directory / f"{name}.key")
         return context
 
 

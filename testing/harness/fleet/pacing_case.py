@@ -3,7 +3,7 @@
 import time
 from dataclasses import dataclass
 
-from harness.addresses import free_address, listens
+from harness.addresses import free_address, is_listening
 from harness.clock import wait_for
 
 from .shell import ShellCase
@@ -32,19 +32,19 @@ class PacingCase(ShellCase):
     def start_nginx(self, burst: int) -> None:
         """Allows 10 requests per second, and returns HTTP 503 while the file `broken` exists."""
         kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-        temp_paths = "".join(f"{kind}_temp_path {self.folder};" for kind in kinds)
-        config = self.folder / "nginx.conf"
+        temp_paths = "".join(f"{kind}_temp_path {self.directory};" for kind in kinds)
+        config = self.directory / "nginx.conf"
         config.write_text(f"""
-            daemon off; master_process off; pid {self.folder}/nginx.pid; events {{}}
+            daemon off; master_process off; pid {self.directory}/nginx.pid; events {{}}
             http {{
                 {temp_paths}
                 log_format checks '$msec $status $http_x_hyperverge_check $http_authorization';
-                access_log {self.folder}/requests.txt checks;
+                access_log {self.directory}/requests.txt checks;
                 limit_req_zone $server_port zone=api:1m rate=10r/s;
                 limit_req_status 429;
                 server {{
                     listen {self.nginx_address};
-                    if (-f {self.folder}/broken) {{ return 503; }}
+                    if (-f {self.directory}/broken) {{ return 503; }}
                     location / {{ limit_req zone=api burst={burst} nodelay; proxy_pass http://{self.target}; }}
                 }}
             }}""")
@@ -52,7 +52,7 @@ class PacingCase(ShellCase):
         self.nginx = self.installation.spawn(
             ["nginx", "-e", "stderr", "-c", str(config)], "nginx.log"
         )
-        wait_for("nginx", lambda: listens(self.nginx_address))
+        wait_for("nginx", lambda: is_listening(self.nginx_address))
 
     def import_monitors(self, count: int, **fields: object) -> None:
         self.apply_monitors(count, **fields)
@@ -77,7 +77,7 @@ class PacingCase(ShellCase):
 
     def requests(self, since: float = 0) -> list[Request]:
         requests = []
-        for line in (self.folder / "requests.txt").read_text().split("\n")[:-1]:
+        for line in (self.directory / "requests.txt").read_text().split("\n")[:-1]:
             at, status, check, authorization = line.split(" ", 3)
             monitor, region, _slot = check.split("/")
             requests.append(Request(float(at), int(status), monitor, region, authorization))

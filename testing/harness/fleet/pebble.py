@@ -8,7 +8,7 @@ import ssl
 from contextlib import closing
 from http.client import HTTPSConnection
 
-from harness.addresses import listens
+from harness.addresses import is_listening
 from harness.clock import wait_for
 from harness.installation import Installation
 
@@ -28,15 +28,15 @@ class Pebble:
 
     def __init__(self, installation: Installation) -> None:
         self.installation = installation
-        self.certificate = str(installation.folder / "pebble.pem")
-        self.key = str(installation.folder / "pebble.key")
+        self.certificate = str(installation.directory / "pebble.pem")
+        self.key = str(installation.directory / "pebble.key")
         self.settings = {
             "acme.directory_url": f"https://{ACME_ADDRESS}/dir",
             "tls.ca_file": self.certificate,
         }
         self.tls_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 
-        create_certificate(installation.folder, "pebble", alt_name="IP:127.0.0.1")
+        create_certificate(installation.directory, "pebble", alt_name="IP:127.0.0.1")
         self.tls_context.load_verify_locations(self.certificate)
         installation.spawn(
             [
@@ -49,7 +49,7 @@ class Pebble:
             ],
             "dns.log",
         )
-        wait_for("the DNS server", lambda: listens(DNS_ADDRESS))
+        wait_for("the DNS server", lambda: is_listening(DNS_ADDRESS))
 
     def start(self, lifetime: int = 90 * DAY, tls_port: int = 443, http_port: int = 80) -> None:
         """Starts Pebble, which connects to `tls_port` and `http_port` to validate challenges."""
@@ -62,7 +62,7 @@ class Pebble:
             "tlsPort": tls_port,
             "certificateValidityPeriod": lifetime,
         }
-        path = self.installation.folder / "pebble.json"
+        path = self.installation.directory / "pebble.json"
         path.write_text(json.dumps({"pebble": config}))
 
         deterministic_env = ["env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0"]
@@ -70,7 +70,7 @@ class Pebble:
             [*deterministic_env, "pebble", "-strict", "-config", path, "-dnsserver", DNS_ADDRESS],
             "pebble.log",
         )
-        wait_for("Pebble", lambda: listens(ACME_ADDRESS) and listens(MANAGEMENT_ADDRESS))
+        wait_for("Pebble", lambda: is_listening(ACME_ADDRESS) and is_listening(MANAGEMENT_ADDRESS))
 
         with closing(HTTPSConnection(MANAGEMENT_ADDRESS, context=self.tls_context)) as connection:
             connection.request("GET", "/roots/0")
@@ -81,4 +81,4 @@ class Pebble:
         self.process.wait()
 
     def order_count(self) -> int:
-        return (self.installation.folder / "pebble.log").read_text().count("Added order")
+        return (self.installation.directory / "pebble.log").read_text().count("Added order")

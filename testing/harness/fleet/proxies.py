@@ -5,7 +5,7 @@ import socket
 import threading
 from contextlib import suppress
 
-from harness.addresses import free_address, listens, split
+from harness.addresses import free_address, is_listening, split_address
 from harness.clock import wait_for
 
 from .certificates import create_certificate
@@ -14,29 +14,29 @@ from .certificates import create_certificate
 def start_tinyproxy(installation, host):
     """Starts a password-protected proxy, and returns its URL and the path to its log."""
     address = free_address(host)
-    log = installation.folder / "tinyproxy.log"
-    config = installation.folder / "tinyproxy.conf"
+    log = installation.directory / "tinyproxy.log"
+    config = installation.directory / "tinyproxy.conf"
     config.write_text(
-        f"Listen {host}\nPort {split(address)[1]}\nBasicAuth agent secret\nLogLevel Connect\n"
+        f"Listen {host}\nPort {split_address(address)[1]}\nBasicAuth agent secret\nLogLevel Connect\n"
     )
     installation.spawn(["stdbuf", "-oL", "tinyproxy", "-d", "-c", str(config)], log.name)
-    wait_for("tinyproxy", lambda: listens(address))
+    wait_for("tinyproxy", lambda: is_listening(address))
     return f"http://agent:secret@{address}", log
 
 
 def start_nginx(installation, address, upstream):
     """Terminates TLS with a self-signed certificate, following docs/operations/configure.md."""
-    create_certificate(installation.folder, "nginx")
-    key = installation.folder / "nginx.key"
-    certificate = installation.folder / "nginx.pem"
+    create_certificate(installation.directory, "nginx")
+    key = installation.directory / "nginx.key"
+    certificate = installation.directory / "nginx.pem"
 
-    config = installation.folder / "nginx.conf"
+    config = installation.directory / "nginx.conf"
     temp_paths = "".join(
-        f"{kind}_temp_path {installation.folder};"
+        f"{kind}_temp_path {installation.directory};"
         for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     )
     config.write_text(f"""
-        daemon off; master_process off; user root; pid {installation.folder}/nginx.pid; events {{}}
+        daemon off; master_process off; user root; pid {installation.directory}/nginx.pid; events {{}}
         http {{ access_log off; {temp_paths}
             server {{
                 listen {address} ssl; ssl_certificate {certificate}; ssl_certificate_key {key};
@@ -50,7 +50,7 @@ def start_nginx(installation, address, upstream):
             }}
         }}""")
     installation.spawn(["nginx", "-e", "stderr", "-c", str(config)], "nginx.log")
-    wait_for("nginx", lambda: listens(address))
+    wait_for("nginx", lambda: is_listening(address))
 
 
 class Relay:

@@ -2,7 +2,7 @@
 
 Mark the test with `namespace`, and listen on `HOST`:
 
-    open_host()
+    add_host_addresses()
     chain = RouterChain(self.enterContext(ExitStack()), 1)
     self.installation.connect_agent("far", prefix=chain.agent.prefix)
     chain.routers[2].drop(port)    # chain.routers[1].address is now the last responding hop
@@ -33,7 +33,7 @@ def require_empty_namespace() -> None:
         raise RuntimeError("this must run in an empty network namespace")
 
 
-def open_host() -> None:
+def add_host_addresses() -> None:
     """Adds `HOST` and `HOST_V6` to the loopback interface of the test's namespace."""
     require_empty_namespace()
     ip("link set lo up", f"address replace {HOST}/32 dev lo")

@@ -12,8 +12,8 @@ class ShellCase(FleetCase):
         self.installation.connect_agents(regions)
         self.environment = {
             "PATH": f"{BIN_DIR}:{os.environ['PATH']}:/usr/sbin",
-            "HOME": str(self.folder),
-            "NGINX_DIR": str(self.folder),
+            "HOME": str(self.directory),
+            "NGINX_DIR": str(self.directory),
             "HYPERVERGE_URL": f"http://{self.installation.address}",
             # A token that was read from a file often has a trailing newline.
             "HYPERVERGE_TOKEN": self.api.call(
@@ -25,7 +25,7 @@ class ShellCase(FleetCase):
     def shell(self, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:
         completed = subprocess.run(
             ["bash", "-o", "pipefail", "-c", command],
-            cwd=self.folder,
+            cwd=self.directory,
             env=self.environment,
             stdin=subprocess.DEVNULL,
             capture_output=True,

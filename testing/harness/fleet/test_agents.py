@@ -24,7 +24,7 @@ class Agents(FleetCase):
             "the agent to be rejected",
             lambda: "this agent is revoked" in agent.call("status").stdout,
         )
-        self.assertFalse((agent.state / "assignments").exists())
+        self.assertFalse((agent.state_dir / "assignments").exists())
         stdout = agent.call("doctor").stdout
         self.assertRegex(stdout, r"FAIL standing +this agent is revoked.*new token")
         self.assertEqual(self.api.items("agents", state="enrolled,quarantined"), [])
@@ -35,11 +35,13 @@ class Agents(FleetCase):
         agent = self.installation.connect_agent("here")
         agent.shut_down()
         clone = self.installation.new_agent()
-        shutil.copytree(agent.state, clone.state)
+        shutil.copytree(agent.state_dir, clone.state_dir)
         self.create_monitor("shop")
         agent.start()
         clone.start()
-        wait_for("the quarantine", lambda: self.installation.shown(agent)["state"] == "quarantined")
+        wait_for(
+            "the quarantine", lambda: self.installation.get_agent(agent)["state"] == "quarantined"
+        )
         wait_for(
             "the quarantine notification", lambda: "is quarantined" in str(self.notifications), 30
         )
@@ -49,12 +51,12 @@ class Agents(FleetCase):
     def test_assignments_are_resent_after_failed_save(self):
         self.start_control_plane()
         agent = self.installation.new_agent()
-        agent.enrol(self.installation.token("here"))
-        blocking_dir = agent.state / "assignments/current.new"
+        agent.enrol(self.installation.create_enrolment_token("here"))
+        blocking_dir = agent.state_dir / "assignments/current.new"
         blocking_dir.mkdir(parents=True)
         shop = self.create_monitor("shop")
         agent.start()
-        wait_for("the agent's assignment", lambda: self.installation.shown(agent)["monitors"])
+        wait_for("the agent's assignment", lambda: self.installation.get_agent(agent)["monitors"])
 
         earlier_failures = agent.log.read_text().count("cannot save")
         wait_for(
@@ -78,7 +80,7 @@ class Agents(FleetCase):
         self.control_plane.start()
         wait_for(
             "the agent to store the new address",
-            lambda: new_address in (agent.state / "enrollment.json").read_text(),
+            lambda: new_address in (agent.state_dir / "enrollment.json").read_text(),
         )
 
         agent.shut_down()

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping, Sequence
 
-from harness.http_servers import PATH
+from harness.http_servers import PATH_HEADER
 
 from .shell import ShellCase
 
@@ -13,8 +13,8 @@ APPLY_COMMAND = "hyperverge apply -f m --yes --prune --source shop"
 
 class ApiFiles(ShellCase):
     async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
-        self.checks.append((headers[PATH], headers.get("authorization", "")))
-        return 404 if headers[PATH] in {"/orders/1", *self.failing} else 200
+        self.checks.append((headers[PATH_HEADER], headers.get("authorization", "")))
+        return 404 if headers[PATH_HEADER] in {"/orders/1", *self.failing} else 200
 
     def write_openapi(
         self, operations: dict[str, str], server: str = "", title: str = "Shop"
@@ -30,7 +30,7 @@ class ApiFiles(ShellCase):
             "servers": [{"url": server or f"http://{self.target}"}],
             "paths": paths,
         }
-        (self.folder / "api.json").write_text(json.dumps(document))
+        (self.directory / "api.json").write_text(json.dumps(document))
 
     def apply_and_get_enabled(self) -> dict[str, bool]:
         self.shell(APPLY_COMMAND)
@@ -41,14 +41,14 @@ class ApiFiles(ShellCase):
         self.write_openapi({"/health": "health", "/orders/{id}": "order", "/logout": "bye"})
         self.assertIn("paused: shop-order: eu: fail", self.shell(f"{IMPORT_COMMAND} --try").stderr)
         self.assertEqual(sorted(path for path, _ in self.checks), ["/health", "/orders/1"])
-        self.assertIn("404", (self.folder / "m/shop-order.yaml").read_text().splitlines()[0])
+        self.assertIn("404", (self.directory / "m/shop-order.yaml").read_text().splitlines()[0])
 
         self.shell(IMPORT_COMMAND)
         self.assertEqual(self.apply_and_get_enabled(), {"shop-health": True, "shop-order": False})
         self.failing.add("/health")
         stderr = self.shell(f"{IMPORT_COMMAND} --try --value id=2").stderr
         self.assertIn("resumed: shop-order", stderr)
-        self.assertNotIn("#", (self.folder / "m/shop-order.yaml").read_text())
+        self.assertNotIn("#", (self.directory / "m/shop-order.yaml").read_text())
         self.assertEqual(self.apply_and_get_enabled(), {"shop-health": True, "shop-order": True})
         self.assertNotIn("enabled", self.shell("hyperverge import openapi api.json --try").stdout)
 
@@ -83,7 +83,7 @@ class ApiFiles(ShellCase):
             (renamed["id"], renamed["interval"], renamed["target"]),
             (before, "5m", f"http://{self.target}/a/7"),
         )
-        self.assertIn("# It is slow.", (self.folder / "m/s-first.yaml").read_text())
+        self.assertIn("# It is slow.", (self.directory / "m/s-first.yaml").read_text())
 
         self.shell(f"cp -r m before && {IMPORT_COMMAND} && diff -r m before")
         self.write_openapi({"/a/{id}": "first", "/c": "three", "/e": "five"})
@@ -103,7 +103,7 @@ class ApiFiles(ShellCase):
             self.shell("mv api.json moved.json && hyperverge import openapi moved.json --into m")
         self.assertEqual(self.apply_and_get_enabled(), {"s-three": True})
         self.assertEqual(self.api.call("GET", "monitors/s-three")["id"], before)
-        self.assertIn("s-three", (self.folder / "m/team/mine.yml").read_text())
+        self.assertIn("s-three", (self.directory / "m/team/mine.yml").read_text())
 
     def test_second_list_import_keeps_names_and_active_monitors(self) -> None:
         self.start_with_cli()
@@ -112,7 +112,7 @@ class ApiFiles(ShellCase):
             f"7001,{url}/a\nb,{url}/b",
             f"ID,Name,URL,Method\n7001,Shop,{url}/a,\n7002,b,{url}/b,DELETE",
         ):
-            (self.folder / "list.csv").write_text(text)
+            (self.directory / "list.csv").write_text(text)
             self.shell("hyperverge import urls list.csv --into m")
             self.assertEqual(self.apply_and_get_enabled(), {"7001": True, "b": True})
         self.assertEqual(self.api.call("GET", "monitors/7001")["title"], "Shop")
@@ -158,7 +158,7 @@ class ApiFiles(ShellCase):
                 "info": {"name": "a"},
                 "item": [{"name": name, "request": f"http://{self.target}/a"}],
             }
-            (self.folder / "a.json").write_text(json.dumps(collection))
+            (self.directory / "a.json").write_text(json.dumps(collection))
             self.shell(
                 "hyperverge import postman a.json --into m && "
                 "if [ -f m/a-old.yaml ]; then echo 'interval: 5m' >> m/a-old.yaml; fi"
@@ -167,7 +167,7 @@ class ApiFiles(ShellCase):
         self.assertEqual(self.api.call("GET", "monitors/a-new")["interval"], "5m")
 
     def import_requests(self, items: Sequence[object], options: str = "") -> str:
-        (self.folder / "a.json").write_text(json.dumps({"info": {"name": "a"}, "item": items}))
+        (self.directory / "a.json").write_text(json.dumps({"info": {"name": "a"}, "item": items}))
         return self.shell(f"hyperverge import postman a.json --into m {options}").stderr
 
     def postman_request(
@@ -197,10 +197,10 @@ class ApiFiles(ShellCase):
             {name for name, enabled in self.apply_and_get_enabled().items() if enabled},
             {"a-login", "a-b", "a-c", "a-d"},
         )
-        self.assertNotIn("DELETE", (self.folder / "m/a-d.yaml").read_text())
+        self.assertNotIn("DELETE", (self.directory / "m/a-d.yaml").read_text())
 
     def active_files(self) -> dict[str, str]:
-        files = {path.stem: path.read_text() for path in (self.folder / "m").glob("a-*.yaml")}
+        files = {path.stem: path.read_text() for path in (self.directory / "m").glob("a-*.yaml")}
         return {name: text for name, text in files.items() if "enabled: false" not in text}
 
     def test_write_approval_stays_with_its_request(self) -> None:
@@ -248,7 +248,7 @@ class ApiFiles(ShellCase):
 
     def test_repeated_list_import_keeps_a_manual_pause(self) -> None:
         self.start_with_cli()
-        (self.folder / "a.csv").write_text(f"name,url\nblog,http://{self.target}/\n")
+        (self.directory / "a.csv").write_text(f"name,url\nblog,http://{self.target}/\n")
         command = "hyperverge import urls a.csv --into m"
         stderr = self.shell(
             f"{command} && echo 'enabled: false' >> m/blog.yaml && {command}"
@@ -266,9 +266,11 @@ class ApiFiles(ShellCase):
             "labels": {"api": "a"},
             "target": f"http://{self.target}",
         }
-        (self.folder / "m").mkdir()
-        (self.folder / "m/a-login.yaml").write_text(json.dumps(flow | {"flow": {"steps": steps}}))
-        (self.folder / "m/.import-a.yaml").write_text("choices: { all_methods: true }")
+        (self.directory / "m").mkdir()
+        (self.directory / "m/a-login.yaml").write_text(
+            json.dumps(flow | {"flow": {"steps": steps}})
+        )
+        (self.directory / "m/.import-a.yaml").write_text("choices: { all_methods: true }")
 
         report = self.import_requests(
             [self.postman_request("login", "POST"), self.postman_request("pay", "POST")]
@@ -306,7 +308,7 @@ class ApiFiles(ShellCase):
         }
 
         def run_gate(*resources: object, code: int = 8) -> str:
-            (self.folder / "a.json").write_text(json.dumps(resources))
+            (self.directory / "a.json").write_text(json.dumps(resources))
             return self.shell("hyperverge test -f a.json", code).stdout
 
         self.assertIn("`kind: Secret`", run_gate(monitor))
@@ -334,6 +336,6 @@ class ApiFiles(ShellCase):
         self.assertIn(
             "did you mean `required`?", self.api.call("POST", "monitors", monitor)["warnings"][0]
         )
-        (self.folder / "a.json").write_text(json.dumps(monitor | {"kind": "Monitor"}))
+        (self.directory / "a.json").write_text(json.dumps(monitor | {"kind": "Monitor"}))
         for command in ("validate -f a.json", "apply -f a.json --yes --source a"):
             self.assertIn("`requried`", self.shell(f"hyperverge {command}").stderr)

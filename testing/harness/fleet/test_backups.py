@@ -24,7 +24,7 @@ class Backups(FleetCase):
     def setUp(self) -> None:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         super().setUp()
-        self.disk = self.folder / "disk"
+        self.disk = self.directory / "disk"
         self.disk.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "none", self.disk], check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.disk], check=True)
@@ -73,9 +73,9 @@ class Backups(FleetCase):
 
         self.control_plane.shut_down()
 
-        (self.folder / "other").mkdir()
+        (self.directory / "other").mkdir()
         other = self.enterContext(
-            closing(Installation(BIN_DIR, self.folder / "other", PASSPHRASE_SETTING))
+            closing(Installation(BIN_DIR, self.directory / "other", PASSPHRASE_SETTING))
         )
         other.control_plane.run("restore", self.backups()[-1])
         other.control_plane.start_and_wait()
@@ -85,13 +85,13 @@ class Backups(FleetCase):
         self.assertTrue(other.api.items(f"monitors/{shop}/results"))
 
     def manual_backup(self) -> Path:
-        self.control_plane.run("backup", self.folder / "manual")
-        return self.folder / "manual"
+        self.control_plane.run("backup", self.directory / "manual")
+        return self.directory / "manual"
 
     def test_full_disk_alerts_and_keeps_older_backups(self) -> None:
         self.start_control_plane(self.schedule)
         wait_for("two backups", lambda: len(self.backups()) == 2)
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             for leftover in [*self.disk.glob("*.incomplete*"), *self.backups()[:-2]]:
                 leftover.unlink()
             older_backups = {path: path.read_bytes() for path in self.backups()}
@@ -142,7 +142,7 @@ class Backups(FleetCase):
     def test_key_rotation_triggers_a_backup(self) -> None:
         self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
         wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
-        before_rotation = shutil.copy(self.backups()[-1], self.folder / "before-rotation")
+        before_rotation = shutil.copy(self.backups()[-1], self.directory / "before-rotation")
         self.control_plane.run("keys", "rotate", "link")
 
         def is_backed_up() -> bool:

@@ -39,7 +39,7 @@ class ResourceLimits(FleetCase):
         files = [
             {"name": "a.json", "content": base64.b64encode(json.dumps(document).encode()).decode()}
         ]
-        status, body = self.api.exchange(
+        status, body = self.api.raw_request(
             "POST", "/api/v1/imports", {"format": kind, "files": files}
         )
         return status, body.decode()
@@ -74,6 +74,6 @@ class ResourceLimits(FleetCase):
             for n in range(20)
         ]
         flow = {"name": "many", "kind": "flow", "target": TARGET, "flow": {"steps": steps}}
-        status, body = self.api.exchange("POST", "/api/v1/monitors", flow)
+        status, body = self.api.raw_request("POST", "/api/v1/monitors", flow)
         self.assertEqual(status, 422)
         self.assertIn(b"too many secret references", body)

@@ -59,7 +59,7 @@ class Dashboards(FleetCase):
             "authorization": {"credentials": self.api.token},
             "static_configs": [{"targets": [self.installation.address]}],
         }
-        config = self.folder / "prometheus.yml"
+        config = self.directory / "prometheus.yml"
         self.prometheus = Api(free_address(self.host))
         config.write_text(
             json.dumps(
@@ -67,7 +67,7 @@ class Dashboards(FleetCase):
             )
         )
 
-        files = [f"--config.file={config}", f"--storage.tsdb.path={self.folder}/series"]
+        files = [f"--config.file={config}", f"--storage.tsdb.path={self.directory}/series"]
         self.installation.spawn(
             ["prometheus", *files, f"--web.listen-address={self.prometheus.address}"],
             "prometheus.log",
@@ -87,7 +87,7 @@ class Dashboards(FleetCase):
 
     def test_all_dashboard_queries_return_data(self):
         self.start_control_plane()
-        authority = CertificateAuthority(self.folder)
+        authority = CertificateAuthority(self.directory)
         edge = EdgeServer(self.enterContext(ExitStack()), self.host, dns_port=0)
         edge.clients[self.host] = ClientProfile(self.host, authority.issue("shop", 90))
         self.start_prometheus(
@@ -114,7 +114,7 @@ class Dashboards(FleetCase):
                 name, labels={"team": name}, measure={"orders": "response.json().orders"}
             )
             self.api.create("objectives", {"name": name, "labels": {"team": name}, "target": 99.9})
-        wait_for("Prometheus", lambda: self.prometheus.accepts("/-/ready"))
+        wait_for("Prometheus", lambda: self.prometheus.responds_ok("/-/ready"))
         # A rate needs a sample from before the notification.
         wait_for("the first scrape", lambda: self.run_query("hyperverge_build_info"))
 

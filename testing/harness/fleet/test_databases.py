@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.addresses import free_address, split
+from harness.addresses import free_address, split_address
 from harness.clock import wait_for
 from harness.database import query
 
@@ -33,10 +33,10 @@ class Databases(FleetCase):
 
     def setUp(self):
         super().setUp()
-        self.postgres_dir = self.folder / "postgres"
+        self.postgres_dir = self.directory / "postgres"
         self.address = free_address("127.0.0.1")
         self.postgres_dir.mkdir()
-        self.folder.chmod(0o755)
+        self.directory.chmod(0o755)
         for name in ("ours", "stranger"):
             create_certificate(self.postgres_dir, name)
         create_certificate(self.postgres_dir, "server", alt_name="IP:127.0.0.1", issuer="ours")
@@ -51,7 +51,7 @@ class Databases(FleetCase):
         find_command = [REPO_ROOT / "scripts/with-postgres", "--find"]
         postgres_bin_dir = Path(subprocess.check_output(find_command, text=True).strip())
         data = self.postgres_dir / "data"
-        self.port = split(self.address)[1]
+        self.port = split_address(self.address)[1]
         initdb = [
             postgres_bin_dir / "initdb",
             "--no-sync",
@@ -111,7 +111,7 @@ class Databases(FleetCase):
         # Use MD5, because SCRAM is slow in a debug build and the pool opens many connections at
         # once.
         query(self.admin_dsn, "SET password_encryption = md5; ALTER USER hv PASSWORD 'first'")
-        file = self.folder / "password"
+        file = self.directory / "password"
         file.write_text("first\n")
         self.start_control_plane(
             {
@@ -133,7 +133,7 @@ class Databases(FleetCase):
                 self.admin_dsn,
                 "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = 'hv'",
             )
-            wait_for("the new password", lambda: self.api.accepts("/api/v1/monitors"))
+            wait_for("the new password", lambda: self.api.responds_ok("/api/v1/monitors"))
         self.wait_for_new_result(monitor, 10, "a result after the rotation")
         self.assert_each_check_is_stored_once(monitor)
 
@@ -144,7 +144,7 @@ class Databases(FleetCase):
         file.write_text(
             f"[databases]\nhv = host=127.0.0.1 port={self.port}\n"
             "[pgbouncer]\nlisten_addr = 127.0.0.1\n"
-            f"listen_port = {split(pooler)[1]}\nunix_socket_dir =\n"
+            f"listen_port = {split_address(pooler)[1]}\nunix_socket_dir =\n"
             f"auth_type = scram-sha-256\nauth_file = {self.postgres_dir}/users\n"
         )
         self.start_server(

@@ -6,18 +6,18 @@ from contextlib import ExitStack
 
 import pytest
 
-from harness.clock import sleep, to_text, wait_for
+from harness.clock import format_timestamp, sleep, wait_for
 from harness.programs import Agent
 
 from .fallback_case import CANARY_SECRET, FallbackCase
-from .routers import HOST, RouterChain, ip, open_host
+from .routers import HOST, RouterChain, add_host_addresses, ip
 
 
 def holds_credentials(agent: Agent) -> bool:
     try:
         return any(
             CANARY_SECRET.encode() in path.read_bytes()
-            for path in agent.state.rglob("*")
+            for path in agent.state_dir.rglob("*")
             if path.is_file()
         )
     except FileNotFoundError:
@@ -30,7 +30,7 @@ class Fallback(FallbackCase):
     host = HOST
 
     def setUp(self) -> None:
-        open_host()
+        add_host_addresses()
         self.network = RouterChain(self.enterContext(ExitStack()), 1, length=0).agent
         super().setUp()
         self.start_with_cli()
@@ -44,14 +44,14 @@ class Fallback(FallbackCase):
             {
                 "matchers": {"monitors": ["silenced"]},
                 "comment": "Deploy",
-                "ends_at": to_text(time.time() + 900),
+                "ends_at": format_timestamp(time.time() + 900),
             },
         )
         shop = self.create_monitor("shop", timeout="5s", interval="5s")
         self.create_monitor("silenced")
         self.wait_for_fallback_coverage(2)
 
-        with self.installation.control_plane_absent(kill=True):
+        with self.installation.control_plane_stopped(kill=True):
             down_at = time.time()
             self.failing |= {"shop", "silenced"}
             sleep(15)
@@ -110,7 +110,7 @@ class Fallback(FallbackCase):
         self.assertIn("held this channel's credentials", stderr)
         wait_for("the credentials to be deleted", lambda: not holds_credentials(self.agent))
         self.assertNotIn(CANARY_SECRET, "".join(responses))
-        for path in [*self.folder.glob("*.log"), *self.folder.glob("control-plane.db*")]:
+        for path in [*self.directory.glob("*.log"), *self.directory.glob("control-plane.db*")]:
             self.assertFalse(CANARY_SECRET.encode() in path.read_bytes(), path)
 
     @pytest.mark.campaign
@@ -118,7 +118,7 @@ class Fallback(FallbackCase):
         self.create_monitor("shop")
         self.wait_for_fallback_coverage(1)
         for kill in (False, True):
-            with self.installation.control_plane_absent(kill):
+            with self.installation.control_plane_stopped(kill):
                 sleep(15)
             self.expect_no_messages()
         ip("rule add ipproto udp blackhole", prefix=self.network.prefix)
@@ -140,7 +140,7 @@ class Fallback(FallbackCase):
 
         # Each monitor fails twice at the default interval.
         sleep(120)
-        with self.installation.control_plane_absent(kill=True):
+        with self.installation.control_plane_stopped(kill=True):
             self.expect_alert(time.time(), "10000 of 10000 monitors are failing")
             sleep(30)
         self.expect_recovery_message()

@@ -80,7 +80,7 @@ class FallbackReplicas(FallbackCase):
         )
 
         replica.start_and_wait()
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             self.expect_no_messages()
         replica.shut_down()
         replica.path = BIN_DIR / replica.path.name

@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 import jsonschema
 
-from harness.clock import to_text
+from harness.clock import format_timestamp
 
 from .case import BIN_DIR, IS_CAMPAIGN, TIMEOUT, FleetCase
 from .files import UNUSED_ADDRESS, random_resources
@@ -28,7 +28,7 @@ class Files(FleetCase):
         super().setUp()
         self.rng = random.Random(SEED)
         self.environment = {}
-        self.repository = self.folder / "repository"
+        self.repository = self.directory / "repository"
         (self.repository / ".git").mkdir(parents=True)
 
     def start_control_plane(self, settings=None):
@@ -44,7 +44,7 @@ class Files(FleetCase):
         }
 
     def run_cli(self, *arguments, codes=(0,), **variables):
-        environment = {"HOME": str(self.folder)} | self.environment | variables
+        environment = {"HOME": str(self.directory)} | self.environment | variables
         options = {
             "stdin": subprocess.DEVNULL,
             "capture_output": True,
@@ -83,8 +83,8 @@ class Files(FleetCase):
         self.start_control_plane()
         resources = random_resources(self.rng, "a", MONITOR_COUNT)
         tomorrow = {
-            "starts_at": to_text(time.time() + DAY),
-            "ends_at": to_text(time.time() + DAY + 3600),
+            "starts_at": format_timestamp(time.time() + DAY),
+            "ends_at": format_timestamp(time.time() + DAY + 3600),
         }
         window = {"kind": "MaintenanceWindow", "matchers": {"monitors": "*"}} | tomorrow
         resources += [
@@ -123,7 +123,7 @@ class Files(FleetCase):
         )
 
         self.control_plane.stop(kill=False)
-        self.start_control_plane({"database.url": f"sqlite://{self.folder}/empty.db"})
+        self.start_control_plane({"database.url": f"sqlite://{self.directory}/empty.db"})
         self.apply(self.write("exported.yaml", exported))
         self.assertEqual(self.run_cli("export").stdout, exported)
 
@@ -237,7 +237,9 @@ class Files(FleetCase):
             "name": "deploy",
             "matchers": {"labels": {"team": "a"}},
         }
-        self.apply(self.write("window.json", window | {"ends_at": to_text(time.time() + 3600)}))
+        self.apply(
+            self.write("window.json", window | {"ends_at": format_timestamp(time.time() + 3600)})
+        )
         for team, duration in [("b", "2h"), ("b", "4h"), ("c", "3h")]:
             created = self.run_cli(
                 "maintenance", "create", "deploy", "--label", f"team={team}", "--for", duration

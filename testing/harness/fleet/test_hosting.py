@@ -7,7 +7,7 @@ import subprocess
 from http.client import HTTPConnection
 
 from harness.addresses import free_address
-from harness.api import OWNER
+from harness.api import OWNER_CREDENTIALS
 from harness.clock import wait_for
 from harness.database import scratch_database
 
@@ -40,7 +40,9 @@ class Hosting(FleetCase):
             b'href="/ops/hv/status/pages.css"', self.request("/ops/hv/status/none").read()
         )
 
-        login = self.request("/ops/hv/api/v1/auth/login", json.dumps(OWNER | {"cookie": True}))
+        login = self.request(
+            "/ops/hv/api/v1/auth/login", json.dumps(OWNER_CREDENTIALS | {"cookie": True})
+        )
         self.assertIn("Path=/ops/hv/api/v1/auth;", login.getheader("set-cookie"))
         statuses = [
             self.request(path).status
@@ -65,13 +67,13 @@ class Hosting(FleetCase):
             [program, "backup", "-", *config], env=environment, capture_output=True, check=True
         )
         self.assertIn(b"standard output: database and keys", backup.stderr)
-        self.assertEqual(list(self.folder.glob("*backup*")), [])
+        self.assertEqual(list(self.directory.glob("*backup*")), [])
 
-        (self.folder / "copy").write_bytes(backup.stdout)
+        (self.directory / "copy").write_bytes(backup.stdout)
         self.create_monitor("later")
         self.control_plane.stop(kill=False)
         subprocess.run(
-            [program, "restore", self.folder / "copy", "--replace", *config],
+            [program, "restore", self.directory / "copy", "--replace", *config],
             env=environment,
             check=True,
         )
@@ -94,7 +96,7 @@ class HostingOnPostgres(FleetCase):
             **self.database,
             "acme.domain": "monitor.example.test",
             "acme.directory_url": f"https://{free_address(self.host)}/",
-            "acme.storage_dir": str(self.folder / "acme"),
+            "acme.storage_dir": str(self.directory / "acme"),
             "acme.https_listen": free_address(self.host),
             "acme.http_listen": "",
         }
@@ -108,17 +110,17 @@ class HostingOnPostgres(FleetCase):
             {
                 **self.database,
                 "backup.passphrase": "a passphrase that is long enough",
-                "backup.dir": str(self.folder),
+                "backup.dir": str(self.directory),
             }
         )
         wait_for(
             "a backup",
             lambda: "keys only; back up PostgreSQL" in self.control_plane.log.read_text(),
         )
-        self.assertNotIn("warning", self.control_plane.run("backup", self.folder / "manual"))
+        self.assertNotIn("warning", self.control_plane.run("backup", self.directory / "manual"))
 
         self.control_plane.shut_down()
 
-        self.control_plane.configure({"keys.dir": str(self.folder / "restored-keys")})
-        self.control_plane.run("restore", max(self.folder.glob("*.backup")))
+        self.control_plane.configure({"keys.dir": str(self.directory / "restored-keys")})
+        self.control_plane.run("restore", max(self.directory.glob("*.backup")))
         self.control_plane.start_and_wait()

@@ -67,7 +67,7 @@ class Https(FleetCase):
         old_ping_url = self.api.call("GET", f"monitors/{job}/heartbeat")["url"]
         self.add_page("unlisted", "unlisted.example.test")
 
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             self.control_plane.configure(
                 {"acme.domain": DOMAIN, "server.page_hosts": [PAGE_DOMAIN]}
             )
@@ -84,7 +84,7 @@ class Https(FleetCase):
         self.assertEqual(self.get(f"https://{DOMAIN}/metrics").status, 404)
 
         certificate = self.certificate()
-        with self.installation.control_plane_absent(kill=True):
+        with self.installation.control_plane_stopped(kill=True):
             pass
         self.assertEqual(self.certificate(), certificate)
 
@@ -116,7 +116,7 @@ class Https(FleetCase):
     def test_unreachable_ca_leaves_http_working_and_port_80_is_enough(self) -> None:
         self.start_control_plane()
         job = self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             self.control_plane.configure({"acme.domain": DOMAIN})
         self.wait_for_notification("the CA is unreachable")
         self.assertIn(

@@ -141,7 +141,7 @@ class Imports(FleetCase):
         return f"{self.host}:{server.server_address[1]}"
 
     def start_targets(self):
-        pem = self.folder / "server.pem"
+        pem = self.directory / "server.pem"
         request = [
             "openssl",
             "req",
@@ -166,7 +166,7 @@ class Imports(FleetCase):
 
     def run_cli(self, *arguments):
         settings = {
-            "HOME": str(self.folder),
+            "HOME": str(self.directory),
             "HYPERVERGE_URL": f"http://{self.installation.address}",
             "HYPERVERGE_TOKEN": self.api.token,
         }
@@ -185,7 +185,7 @@ class Imports(FleetCase):
 
         Each target's `case` label is the query string that probes it through the exporter.
         """
-        folder = self.folder / "old"
+        directory = self.directory / "old"
         modules = {}
         groups = []
         for name, (prober, options, targets) in blackbox_modules().items():
@@ -205,15 +205,15 @@ class Imports(FleetCase):
             "relabel_configs": rules,
         }
         prometheus = {"scrape_configs": [job | {"file_sd_configs": [{"files": ["targets.json"]}]}]}
-        folder.mkdir()
+        directory.mkdir()
 
         for name, content in (
             ("blackbox.yml", {"modules": modules}),
             ("prometheus.yml", prometheus),
             ("targets.json", groups),
         ):
-            (folder / name).write_text(json.dumps(content))
-        return folder, len(groups)
+            (directory / name).write_text(json.dumps(content))
+        return directory, len(groups)
 
     def test_monitors_and_exporter_agree(self):
         self.start_control_plane()
@@ -224,7 +224,7 @@ class Imports(FleetCase):
             f"--web.listen-address={exporter.address}",
         ]
         self.installation.spawn(["prometheus-blackbox-exporter", *options], "exporter.log")
-        output_dir = self.folder / "new"
+        output_dir = self.directory / "new"
 
         for arguments in (
             ("import", "blackbox", source_path, "--into", output_dir),
@@ -234,7 +234,7 @@ class Imports(FleetCase):
             self.assertEqual(completed.returncode, 0, completed.stderr)
 
         self.installation.connect_agent("here")
-        wait_for("the exporter", lambda: exporter.accepts("/-/healthy"))
+        wait_for("the exporter", lambda: exporter.responds_ok("/-/healthy"))
         exporter_outcomes = {}
         monitor_outcomes = {}
         for monitor in self.api.items("monitors"):
@@ -242,7 +242,7 @@ class Imports(FleetCase):
             self.assertTrue(monitor["enabled"], case)
             exporter_outcomes[case] = (
                 "ok"
-                if b"\nprobe_success 1" in exporter.exchange("GET", f"/probe?{case}")[1]
+                if b"\nprobe_success 1" in exporter.raw_request("GET", f"/probe?{case}")[1]
                 else "fail"
             )
             wait_for(case, lambda monitor=monitor: self.results(monitor["id"]))
@@ -254,8 +254,8 @@ class Imports(FleetCase):
 
     def test_overwritten_file_is_reported_and_empty_import_fails(self):
         self.start_control_plane()
-        source_path = self.folder / "gatus.yaml"
-        output_dir = self.folder / "new"
+        source_path = self.directory / "gatus.yaml"
+        output_dir = self.directory / "new"
         for path, expect_warning in ("a", False), ("a", False), ("b", True):
             source_path.write_text(
                 json.dumps({"endpoints": [{"name": "shop", "url": f"http://{self.target}/{path}"}]})

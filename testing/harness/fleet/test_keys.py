@@ -26,8 +26,8 @@ class Keys(FleetCase):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
         shop = self.create_monitor("shop", http=HTTP_WITH_SECRET, regions=["here"])
-        early_token = self.installation.token("early")
-        stolen_keys = shutil.copytree(self.folder / "keys", self.folder / "stolen")
+        early_token = self.installation.create_enrolment_token("early")
+        stolen_keys = shutil.copytree(self.directory / "keys", self.directory / "stolen")
         for kind in KEY_KINDS:
             output = self.control_plane.run("keys", "rotate", kind)
             self.assertIn("All running control planes have the new key", output)
@@ -35,17 +35,17 @@ class Keys(FleetCase):
 
         agents = [
             agent,
-            self.installation.join(early_token),
+            self.installation.start_agent_with_token(early_token),
             self.installation.connect_agent("between"),
         ]
         wait_for(
             "all agents to learn the keys",
-            lambda: not any(self.installation.shown(agent)["old_keys"] for agent in agents),
+            lambda: not any(self.installation.get_agent(agent)["old_keys"] for agent in agents),
         )
 
         for kind in KEY_KINDS:
             self.control_plane.run("keys", "retire", kind)
-        wait_for("the old session key to end", lambda: not self.api.accepts("/api/v1/agents"))
+        wait_for("the old session key to end", lambda: not self.api.responds_ok("/api/v1/agents"))
 
         self.api.log_in()
         self.assert_new_monitor_is_checked("after-retiring")
@@ -78,13 +78,15 @@ class Keys(FleetCase):
             "the agent to be rejected",
             lambda: "retired assignment key" in agent.call("doctor").stdout,
         )
-        self.assertTrue(self.installation.shown(agent)["old_keys"])
+        self.assertTrue(self.installation.get_agent(agent)["old_keys"])
 
         first_id = agent.id
-        agent.enrol(self.installation.token("here"))
+        agent.enrol(self.installation.create_enrolment_token("here"))
         agent.start()
         self.assert_new_monitor_is_checked("shop")
-        self.assertEqual((agent.id, self.installation.shown(agent)["old_keys"]), (first_id, False))
+        self.assertEqual(
+            (agent.id, self.installation.get_agent(agent)["old_keys"]), (first_id, False)
+        )
 
     def test_new_key_waits_for_every_replica(self):
         database = self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))
@@ -94,7 +96,7 @@ class Keys(FleetCase):
         agent = self.installation.connect_agent("here")
         self.assert_new_monitor_is_checked("before")
 
-        replica_keys = shutil.copytree(self.folder / "keys", self.folder / "own-keys")
+        replica_keys = shutil.copytree(self.directory / "keys", self.directory / "own-keys")
         address = free_address(self.host)
         replica = self.installation.new_control_plane(
             address, {"database.url": database, "keys.dir": str(replica_keys)}
@@ -104,7 +106,7 @@ class Keys(FleetCase):
         self.assertIn(f"(pid {replica.pid})", self.control_plane.run("keys", "rotate", "wrapping"))
         self.assertRegex(self.control_plane.run("keys", "list"), r"wrapping +\w+ +next")
 
-        shutil.copy(self.folder / "keys/wrapping.key", replica_keys)
+        shutil.copy(self.directory / "keys/wrapping.key", replica_keys)
         wait_for(
             "the new key to be in use",
             lambda: "You can retire" in self.control_plane.run("keys", "list"),
@@ -114,7 +116,7 @@ class Keys(FleetCase):
 
         self.api.address = address
         self.assert_new_monitor_is_checked("after")
-        self.assertEqual(self.installation.shown(agent)["monitors"], 2)
+        self.assertEqual(self.installation.get_agent(agent)["monitors"], 2)
 
     def test_configured_key_rotates_on_restart(self):
         self.start_control_plane({"keys.jwt_secret": "a secret of more than thirty-two bytes"})
@@ -129,10 +131,10 @@ class Keys(FleetCase):
             "the new key to be in use",
             lambda: "You can retire" in self.control_plane.run("keys", "list"),
         )
-        wait_for("the old token to work", lambda: self.api.accepts("/api/v1/agents"))
+        wait_for("the old token to work", lambda: self.api.responds_ok("/api/v1/agents"))
 
         self.control_plane.run("keys", "retire", "session")
-        wait_for("the old token to end", lambda: not self.api.accepts("/api/v1/agents"))
+        wait_for("the old token to end", lambda: not self.api.responds_ok("/api/v1/agents"))
 
     def test_agent_key_rotation_keeps_spooled_results(self):
         self.start_control_plane()
@@ -141,7 +143,9 @@ class Keys(FleetCase):
         wait_for("a result", lambda: self.results(shop))
 
         clone = self.installation.new_agent()
-        shutil.copytree(agent.state, clone.state, ignore=shutil.ignore_patterns("spool", "*.new"))
+        shutil.copytree(
+            agent.state_dir, clone.state_dir, ignore=shutil.ignore_patterns("spool", "*.new")
+        )
         self.assertEqual(agent.call("rotate-key").returncode, 0)
         self.assertIn("key has been rotated", clone.call("doctor").stdout)
         wait_for(
@@ -166,8 +170,8 @@ class Keys(FleetCase):
     def test_agent_key_unknown_after_restore_creates_no_duplicate_agent(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        (self.folder / "passphrase").write_text("a long enough passphrase")
-        backup = ("--passphrase-file", self.folder / "passphrase", self.folder / "backup")
+        (self.directory / "passphrase").write_text("a long enough passphrase")
+        backup = ("--passphrase-file", self.directory / "passphrase", self.directory / "backup")
         self.control_plane.run("backup", *backup)
         self.assertEqual(agent.call("rotate-key").returncode, 0)
 
@@ -176,7 +180,7 @@ class Keys(FleetCase):
         self.control_plane.run("restore", "--replace", *backup)
         self.control_plane.start_and_wait()
         self.api.log_in()
-        rejected = agent.call("enroll", self.installation.token("here"))
+        rejected = agent.call("enroll", self.installation.create_enrolment_token("here"))
         self.assertIn("delete the contents", rejected.stdout + rejected.stderr)
         self.assertEqual([agent["id"] for agent in self.api.items("agents")], [agent.id])
 
@@ -194,7 +198,7 @@ class Keys(FleetCase):
         self.control_plane.stop(kill=False)
         self.assertIn("No keys are missing", self.control_plane.run("keys", "reset", "--yes"))
 
-        shutil.rmtree(self.folder / "keys")
+        shutil.rmtree(self.directory / "keys")
         self.assertIn("No changes were made", self.control_plane.run("keys", "reset"))
         for subcommand in ("check-config", "serve"):
             self.assertIn("keys reset", self.control_plane.run(subcommand, code=1))
@@ -210,7 +214,7 @@ class Keys(FleetCase):
         self.control_plane.run("check-config")
         self.control_plane.start_and_wait()
         self.api.log_in()
-        agent.enrol(self.installation.token("here"))
+        agent.enrol(self.installation.create_enrolment_token("here"))
         self.wait_for_new_result(shop, TIMEOUT, "results after the new enrolment")
         self.assertIn(before, self.results(shop))
         wait_for(

@@ -31,7 +31,7 @@ class Lists(FleetCase):
         # The SMTP server is unreachable, so the console shows invitation links directly.
         self.start_control_plane({"mail.smtp_url": f"smtp://{free_address(self.host)}"})
         browser = Browser(self, "lists.mjs")
-        authority = CertificateAuthority(self.folder)
+        authority = CertificateAuthority(self.directory)
         edge = EdgeServer(self.enterContext(ExitStack()), EDGE_HOST, dns_port=0)
         edge.clients[self.host] = ClientProfile(DNS_RECORD, authority.issue("soon", 5))
         for region in REGIONS:

@@ -51,7 +51,7 @@ class Networks(FleetCase):
         super().setUp()
 
     def start_agent(self, description, settings=None, environment=()):
-        token = self.installation.token("here")
+        token = self.installation.create_enrolment_token("here")
         agent = self.installation.new_agent(settings, [*self.agent_prefix, "env", *environment])
         monitor = self.create_monitor("shop")
 
@@ -59,7 +59,7 @@ class Networks(FleetCase):
             if not hasattr(agent, "id"):
                 agent.enrol(token)
                 agent.start()
-            return self.installation.shown(agent)["complete_through"]
+            return self.installation.get_agent(agent)["complete_through"]
 
         wait_with_goal(f"{description}: enrolled and reporting", enrol_and_check_reporting, 10)
         self.wait_for_new_result(monitor, 10, "the first result")

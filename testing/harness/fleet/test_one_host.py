@@ -12,9 +12,9 @@ import subprocess
 from http.client import HTTPConnection
 from pathlib import Path
 
-from harness.api import OWNER
+from harness.api import OWNER_CREDENTIALS
 from harness.clock import wait_for
-from harness.programs import environment
+from harness.programs import clean_environment
 
 from .case import BIN_DIR, TIMEOUT, FleetCase
 from .shell import ShellCase
@@ -27,8 +27,8 @@ JWT_SECRET = "planted " * 5
 class OneHost(FleetCase):
     def start_one_host(self, settings="", agent_settings=""):
         """Starts `one-host`, which keeps the database and agent state in `--data` by default."""
-        config = self.folder / "one.toml"
-        agent = self.folder / "agent.toml"
+        config = self.directory / "one.toml"
+        agent = self.directory / "agent.toml"
         config.write_text(
             f'server.listen = "{self.installation.address}"\n'
             f'link.listen = "127.0.0.1:{self.installation.address.split(":")[1]}"\n{settings}'
@@ -37,18 +37,18 @@ class OneHost(FleetCase):
             'server.listen = "127.0.0.1:0"\ndomains.registries = ""\n' + agent_settings
         )
 
-        self.log = self.folder / "one-host.log"
+        self.log = self.directory / "one-host.log"
         command = [
             BIN_DIR / "hyperverge",
             "one-host",
             "--data",
-            self.folder / "data",
+            self.directory / "data",
             "--config",
             config,
             "--agent-config",
             agent,
         ]
-        variables = environment() | {
+        variables = clean_environment() | {
             "HYPERVERGE_AGENT_EGRESS__ALLOW": "127.0.0.0/8",
             "JWT_SECRET": JWT_SECRET,
         }
@@ -58,7 +58,7 @@ class OneHost(FleetCase):
                 subprocess.Popen(command, stdout=log, stderr=log, env=variables)
             )
         self.addCleanup(process.terminate)
-        wait_for("the control plane", lambda: self.api.accepts("/ready"))
+        wait_for("the control plane", lambda: self.api.responds_ok("/ready"))
         return process
 
     def stop(self, process):
@@ -74,7 +74,7 @@ class OneHost(FleetCase):
         connection = HTTPConnection(self.installation.address)
         self.addCleanup(connection.close)
         headers = {"content-type": "application/json", "origin": "http://monitor.example.com:8000"}
-        connection.request("POST", "/auth/register", json.dumps(OWNER | code), headers)
+        connection.request("POST", "/auth/register", json.dumps(OWNER_CREDENTIALS | code), headers)
         return connection.getresponse().status
 
     def agent_pid(self, process):
@@ -91,32 +91,32 @@ class OneHost(FleetCase):
 
     def test_configured_database_and_state_directory_are_used(self):
         process = self.start_one_host(
-            f'database.url = "sqlite://{self.folder}/other.db"',
-            f'state_dir = "{self.folder}/state"',
+            f'database.url = "sqlite://{self.directory}/other.db"',
+            f'state_dir = "{self.directory}/state"',
         )
         self.assertEqual(self.register(setup_code=self.read_setup_code()), 201)
 
         self.api.log_in()
-        wait_for("the agent", (self.folder / "state/enrollment.json").exists)
+        wait_for("the agent", (self.directory / "state/enrollment.json").exists)
         self.wait_for_new_result(self.create_monitor("shop"), 10, "a check by the local agent")
-        self.assertTrue((self.folder / "other.db").exists())
-        self.assertEqual(os.listdir(self.folder / "data"), ["one-host"])
+        self.assertTrue((self.directory / "other.db").exists())
+        self.assertEqual(os.listdir(self.directory / "data"), ["one-host"])
 
         self.stop(process)
         command = [
             BIN_DIR / "hyperverge",
             "one-host",
             "--data",
-            self.folder / "data",
+            self.directory / "data",
             "--agent-config",
-            self.folder / "agent.toml",
+            self.directory / "agent.toml",
         ]
         listeners = {
             "HYPERVERGE_SERVER__LISTEN": "127.0.0.1:0",
             "HYPERVERGE_LINK__LISTEN": "127.0.0.1:0",
         }
         variables = (
-            environment()
+            clean_environment()
             | listeners
             | {"HYPERVERGE_AGENT_EGRES__ALLOW": "1", "WORKER_PORT": "1", "DATABASE_URL": ""}
         )
@@ -131,7 +131,7 @@ class OneHost(FleetCase):
             "WORKER_PORT is ignored",
         ):
             self.assertIn(message, completed.stdout + completed.stderr)
-        self.assertEqual(os.listdir(self.folder / "data"), ["one-host"])
+        self.assertEqual(os.listdir(self.directory / "data"), ["one-host"])
 
     def test_registration_requires_setup_code_and_enrols_local_agent(self):
         process = self.start_one_host()
@@ -155,7 +155,7 @@ class OneHost(FleetCase):
         monitor = self.create_monitor("shop")
         self.wait_for_new_result(monitor, 10, "a check by the local agent")
         self.assertEqual(
-            sorted(os.listdir(self.folder / "data/one-host")), ["complete", "public-url"]
+            sorted(os.listdir(self.directory / "data/one-host")), ["complete", "public-url"]
         )
 
         agent = self.agent_pid(process)
@@ -165,13 +165,13 @@ class OneHost(FleetCase):
         self.wait_for_new_result(monitor, 15, "a check after the agent was killed")
         self.assertIn(
             b"url='http://monitor.example.com:8000'",
-            self.api.exchange("GET", "/install/agent.sh")[1],
+            self.api.raw_request("GET", "/install/agent.sh")[1],
         )
 
         self.stop(process)
         self.start_one_host(
-            f'database.url = "sqlite://{self.folder}/other.db"',
-            f'state_dir = "{self.folder}/state"',
+            f'database.url = "sqlite://{self.directory}/other.db"',
+            f'state_dir = "{self.directory}/state"',
         )
         self.wait_for_new_result(monitor, 15, "a check after a restart")
         for key in ("database.url", "state_dir"):
@@ -181,20 +181,20 @@ class OneHost(FleetCase):
         self.assertNotIn("#setup=", self.log.read_text())
         self.assertIn(
             b"url='http://monitor.example.com:8000'",
-            self.api.exchange("GET", "/install/agent.sh")[1],
+            self.api.raw_request("GET", "/install/agent.sh")[1],
         )
 
     def run_admin_command(self, *arguments: str) -> str:
-        database = f"database.url=sqlite://{self.folder}/data/control-plane.db"
+        database = f"database.url=sqlite://{self.directory}/data/control-plane.db"
         command = [
             str(BIN_DIR / "hyperverge-control-plane"),
             *arguments,
             "--config",
-            str(self.folder / "one.toml"),
+            str(self.directory / "one.toml"),
             "--set",
             database,
         ]
-        variables = environment() | {
+        variables = clean_environment() | {
             "HYPERVERGE_BACKUP_PASSPHRASE": "correct horse battery staple",
             "JWT_SECRET": JWT_SECRET,
         }
@@ -212,10 +212,10 @@ class OneHost(FleetCase):
 
         monitor = self.create_monitor("shop")
         self.wait_for_new_result(monitor, TIMEOUT, "a check by the local agent")
-        backup = str(self.folder / "backup")
+        backup = str(self.directory / "backup")
         self.run_admin_command("backup", backup)
 
-        enrolment = self.folder / "data/agent/enrollment.json"
+        enrolment = self.directory / "data/agent/enrollment.json"
         [old_key] = json.loads(enrolment.read_text())["link_keys"]
         self.run_admin_command("keys", "rotate", "link")
         wait_for("the new key", lambda: json.loads(enrolment.read_text())["link_keys"] != [old_key])
@@ -239,7 +239,7 @@ class OneHost(FleetCase):
 
 class InstallCommand(ShellCase):
     def test_install_command_verifies_script_and_package_checksums(self):
-        packages = self.folder / "packages"
+        packages = self.directory / "packages"
         self.control_plane.configure({"server.agent_packages": str(packages)})
         self.start_with_cli()
         stderr = self.shell("hyperverge regions enrol east --line", 1).stderr
@@ -250,13 +250,13 @@ class InstallCommand(ShellCase):
         for name in (DEB_FILENAME, "notes.txt", "hyperverge-agent_$(id)_amd64.deb"):
             (packages / name).write_bytes(content)
 
-        script = self.api.exchange("GET", "/install/agent.sh")[1].decode()
+        script = self.api.raw_request("GET", "/install/agent.sh")[1].decode()
         self.assertIn(
             f"\npackages='{hashlib.sha256(content).hexdigest()}  {DEB_FILENAME}'\n", script
         )
-        self.assertEqual(self.api.exchange("GET", f"/install/{DEB_FILENAME}"), (200, content))
+        self.assertEqual(self.api.raw_request("GET", f"/install/{DEB_FILENAME}"), (200, content))
         for name in ("notes.txt", "..%2Fcontrol-plane.db"):
-            self.assertEqual(self.api.exchange("GET", f"/install/{name}")[0], 404)
+            self.assertEqual(self.api.raw_request("GET", f"/install/{name}")[0], 404)
 
         completed = self.shell("hyperverge regions enrol east --line")
         self.assertIn("Other hosts cannot reach", completed.stderr)
@@ -295,13 +295,13 @@ class FailedStart(FleetCase):
         output = self.control_plane.run("serve", code=1)
         self.assertIn("`hyperverge-control-plane check-config`", output)
 
-        config = self.folder / "agent.toml"
-        config.write_text(f'state_dir = "{self.folder}/agent"\n')
+        config = self.directory / "agent.toml"
+        config.write_text(f'state_dir = "{self.directory}/agent"\n')
         completed = subprocess.run(
             [BIN_DIR / "hyperverge-agent", "run", "--config", config],
             capture_output=True,
             text=True,
-            env=environment(),
+            env=clean_environment(),
             check=False,
         )
         self.assertIn("`hyperverge-agent doctor`", completed.stdout)

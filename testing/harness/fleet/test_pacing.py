@@ -50,7 +50,7 @@ class Pacing(PacingCase):
             return [(item["state"], item["last_result_at"]) for item in items]
 
         wait_for("all regions", lambda: all(state == "up" for state, _ in region_states()))
-        (self.folder / "broken").touch()
+        (self.directory / "broken").touch()
         self.check_now(monitor)
         before = region_states()
         edited_at = time.time()
@@ -115,7 +115,7 @@ class Pacing(PacingCase):
         self.nginx.terminate()
         wait_with_goal(
             "the webhook and the email",
-            lambda: self.notifications and self.installation.mailbox.mails,
+            lambda: self.notifications and self.installation.mailbox.emails,
             20,
         )
 
@@ -164,19 +164,19 @@ class Pacing(PacingCase):
     @pytest.mark.campaign
     def test_server_errors_are_confirmed_within_rate_limit(self):
         self.start_monitors(40)
-        (self.folder / "broken").touch()
+        (self.directory / "broken").touch()
         wait_with_goal("all monitors to be down", lambda: self.verdicts() == {"down"}, 30)
         sleep(150)
         self.assertIn(len(self.notifications), (1, 2))
 
-        (self.folder / "broken").unlink()
+        (self.directory / "broken").unlink()
         wait_for("the recovery", lambda: self.verdicts() == {"up"}, 2 * TIMEOUT)
         self.assertNotIn(429, {request.status for request in self.requests()})
 
     @pytest.mark.campaign
     def test_upgrade_spreads_checks_of_released_agents(self):
-        self.installation.programs = Path(os.environ["RELEASED_BIN"])
-        self.control_plane.path = self.installation.programs / self.control_plane.path.name
+        self.installation.bin_dir = Path(os.environ["RELEASED_BIN"])
+        self.control_plane.path = self.installation.bin_dir / self.control_plane.path.name
         self.start_servers(burst=1000)
         self.installation.connect_agents(REGIONS)
         self.import_monitors(60)
@@ -196,7 +196,7 @@ class Pacing(PacingCase):
 
         before = stored_state()
         peak_before = self.peak_request_count(5, time.time() - 60)
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             self.control_plane.path = BIN_DIR / self.control_plane.path.name
         sleep(190)
         peak = self.peak_request_count(5, time.time() - 60)

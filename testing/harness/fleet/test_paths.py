@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from harness.addresses import split
+from harness.addresses import split_address
 from harness.clock import wait_for
 
 from .case import BIN_DIR, FleetCase
-from .routers import HOST, HOST_V6, RouterChain, open_host
+from .routers import HOST, HOST_V6, RouterChain, add_host_addresses
 
 DROP_CAPABILITIES = ("setpriv", "--bounding-set=-all", "--inh-caps=-all", "--no-new-privs")
 ALLOW_TEST_NETWORKS = {"egress.allow": ["10.0.0.0/8", "fd08::/16"]}
@@ -30,7 +30,7 @@ class Paths(FleetCase):
     host = HOST
 
     def setUp(self) -> None:
-        open_host()
+        add_host_addresses()
         super().setUp()
         self.start_control_plane({"correlator.group_wait": "5s"})
         self.stack = self.enterContext(ExitStack())
@@ -58,7 +58,7 @@ class Paths(FleetCase):
         self.add_region("strict", {"egress.trace": False})
         near.routers[1].disable_icmp()
         self.create_checked_monitor("shop", notify=["hook"], policy={"quorum": "any"})
-        far.routers[2].drop(split(self.target)[1])
+        far.routers[2].drop(split_address(self.target)[1])
 
         wait_for("the notification", lambda: self.notifications)
         data = self.notifications[0]["data"]

@@ -11,10 +11,10 @@ from xml.etree import ElementTree
 
 import pytest
 
-from harness.addresses import free_address, listens
-from harness.api import OWNER
+from harness.addresses import free_address, is_listening
+from harness.api import OWNER_CREDENTIALS
 from harness.clock import wait_for
-from harness.http_servers import PATH, Servers
+from harness.http_servers import PATH_HEADER, HttpServers
 
 from .case import IS_CAMPAIGN, REPO_ROOT, TIMEOUT
 from .shell import ShellCase
@@ -37,11 +37,11 @@ class Deployment:
         self.healthy_checks = healthy_checks
         self.checks: list[tuple[str, str]] = []
         self.user_requests = 0
-        self.address = Servers().listen("127.0.0.1", self.handle_request)
+        self.address = HttpServers().listen("127.0.0.1", self.handle_request)
 
     async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
         if check := headers.get("x-hyperverge-check"):
-            self.checks.append((headers[PATH], check.split("/")[1]))
+            self.checks.append((headers[PATH_HEADER], check.split("/")[1]))
         else:
             self.user_requests += 1
         return 200 if len(self.checks) <= self.healthy_checks else 500
@@ -62,28 +62,28 @@ class Redirector(BaseHTTPRequestHandler):
 
 class Pipelines(ShellCase):
     def junit_results(self) -> dict[str, list[str]]:
-        cases = ElementTree.parse(self.folder / "gate.xml").iter("testcase")
+        cases = ElementTree.parse(self.directory / "gate.xml").iter("testcase")
         return {case.attrib["name"]: [child.tag for child in case] for case in cases}
 
     def start_nginx(self, stable: Deployment) -> str:
         address = free_address(self.host)
-        folder = self.folder
+        directory = self.directory
         kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-        (folder / "shop-servers.conf").write_text(f"server {stable.address};")
-        (folder / "nginx.conf").write_text(f"""
-            daemon off; error_log stderr; pid {folder}/nginx.pid; events {{}}
-            http {{ access_log off; {"".join(f"{kind}_temp_path {folder};" for kind in kinds)}
+        (directory / "shop-servers.conf").write_text(f"server {stable.address};")
+        (directory / "nginx.conf").write_text(f"""
+            daemon off; error_log stderr; pid {directory}/nginx.pid; events {{}}
+            http {{ access_log off; {"".join(f"{kind}_temp_path {directory};" for kind in kinds)}
                 {guide_code_block("nginx")}
                 server {{ listen {address}; location / {{ proxy_pass http://shop; }} }}
             }}""")
 
         nginx = self.installation.spawn(
-            ["nginx", "-e", "stderr", "-c", f"{folder}/nginx.conf"], "nginx.log"
+            ["nginx", "-e", "stderr", "-c", f"{directory}/nginx.conf"], "nginx.log"
         )
         # Stop nginx gracefully, because SIGKILL would leave its worker process running.
         self.addCleanup(nginx.wait)
         self.addCleanup(nginx.terminate)
-        wait_for("nginx", lambda: listens(address))
+        wait_for("nginx", lambda: is_listening(address))
         return address
 
     def wait_for_all_traffic(self, deployment: Deployment, proxy_address: str) -> None:
@@ -112,7 +112,7 @@ class Pipelines(ShellCase):
             timeout="10s",
             labels={"service": "shop"},
         )
-        (self.folder / "canary.sh").write_text(guide_code_block("sh host"))
+        (self.directory / "canary.sh").write_text(guide_code_block("sh host"))
 
         completed = self.shell(f"bash canary.sh {stable.address} {broken.address}", code=8)
         self.assertRegex(completed.stdout, r"(?s)Round 1 passed.*500.*Round 2 failed")
@@ -224,7 +224,7 @@ class Pipelines(ShellCase):
                 f"login-{name}", {"url": f"http://{self.host}:{login.server_port}/a?{location}"}
             )
 
-        (self.folder / "shop.json").write_text(json.dumps(monitors))
+        (self.directory / "shop.json").write_text(json.dumps(monitors))
         completed = self.shell(
             f"hyperverge test -f shop.json --base-url {base_url} --junit gate.xml", 8
         )
@@ -242,7 +242,7 @@ class Pipelines(ShellCase):
 
     def test_file_gate_reports_errors_and_rejects_empty_selection(self) -> None:
         self.start_with_cli(("eu",))
-        (self.folder / "shop.yaml").write_text(f"""
+        (self.directory / "shop.yaml").write_text(f"""
             - {{ kind: Monitor, name: port, type: tcp, target: "{Deployment().address}", labels: {{ tier: 1 }} }}
             - {{ kind: Monitor, name: job, type: heartbeat, target: a job }}
             - {{ kind: Monitor, name: wrong, target: "http://{self.target}/", interval: often }}
@@ -301,9 +301,12 @@ class Pipelines(ShellCase):
             self.assertEqual(self.shell(f"hyperverge {command} | true").stderr, "")
         self.shell("hyperverge monitors list > /dev/full", 1)
 
-        self.environment |= {"HYPERVERGE_TOKEN": "", "HYPERVERGE_PASSWORD": OWNER["password"]}
+        self.environment |= {
+            "HYPERVERGE_TOKEN": "",
+            "HYPERVERGE_PASSWORD": OWNER_CREDENTIALS["password"],
+        }
         self.shell(
-            f"hyperverge login --url $HYPERVERGE_URL --email {OWNER['email']} && hyperverge whoami"
+            f"hyperverge login --url $HYPERVERGE_URL --email {OWNER_CREDENTIALS['email']} && hyperverge whoami"
         )
         for command in ["monitors delete shop", "logout"]:
             self.shell(f"HYPERVERGE_URL={broken} hyperverge {command}", 3)

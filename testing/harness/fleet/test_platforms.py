@@ -9,8 +9,8 @@ import subprocess
 import threading
 from socketserver import StreamRequestHandler, ThreadingTCPServer
 
-from harness.addresses import split
-from harness.api import OWNER
+from harness.addresses import split_address
+from harness.api import OWNER_CREDENTIALS
 from harness.clock import wait_for
 
 from .case import TIMEOUT, FleetCase
@@ -134,7 +134,7 @@ class Clients(ShellCase):
         self.start_with_cli()
         firewall = self.enterContext(ThreadingTCPServer((self.host, 0), Firewall))
         firewall.daemon_threads = True
-        firewall.upstream = split(self.installation.address)
+        firewall.upstream = split_address(self.installation.address)
         threading.Thread(target=firewall.serve_forever, daemon=True).start()
         self.addCleanup(firewall.shutdown)
         url = f"http://{self.host}:{firewall.server_address[1]}"
@@ -162,14 +162,14 @@ class Clients(ShellCase):
         self.environment |= {
             "HOME": "/proc",
             "TMPDIR": "/proc",
-            "HYPERVERGE_PASSWORD": OWNER["password"],
+            "HYPERVERGE_PASSWORD": OWNER_CREDENTIALS["password"],
         }
         script = (
             "mount -t tmpfs shm /dev/shm && "
-            f"hyperverge login --email {OWNER['email']} >&2 && env -u HOME hyperverge whoami"
+            f"hyperverge login --email {OWNER_CREDENTIALS['email']} >&2 && env -u HOME hyperverge whoami"
         )
         command = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script]
         self.assertIn(
-            OWNER["email"],
+            OWNER_CREDENTIALS["email"],
             subprocess.check_output(command, env=self.environment, text=True, timeout=TIMEOUT),
         )

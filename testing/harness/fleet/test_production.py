@@ -23,7 +23,7 @@ class Production(ShellCase):
     def test_console_sets_up_email_and_two_factor(self) -> None:
         self.start_control_plane()
         Browser(self, "production.mjs").expect({"port": self.smtp_port})
-        self.assertEqual(self.installation.mailbox.mails[0]["from"], "alerts@example.com")
+        self.assertEqual(self.installation.mailbox.emails[0]["from"], "alerts@example.com")
 
     def test_cli_sets_up_email_and_reports_readiness(self) -> None:
         self.start_with_cli()
@@ -54,7 +54,7 @@ class Production(ShellCase):
         self.create_monitor("shop")
         wait_for(
             "an email alert",
-            lambda: any("[DOWN]" in mail["subject"] for mail in self.installation.mailbox.mails),
+            lambda: any("[DOWN]" in mail["subject"] for mail in self.installation.mailbox.emails),
         )
         wait_for("everything but HTTPS", lambda: self.unready_items() == ["https"])
 

@@ -11,7 +11,7 @@ from harness.clock import wait_for
 from .browser import Browser
 from .case import IS_CAMPAIGN, TIMEOUT, FleetCase
 from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer
-from .routers import HOST, RouterChain, ip, open_host
+from .routers import HOST, RouterChain, add_host_addresses, ip
 
 FAULTY_REGION = "ap-south"
 REGIONS = (FAULTY_REGION, "eu-west", "us-east")
@@ -36,14 +36,14 @@ class RegionFaults(FleetCase):
     host = HOST
 
     def setUp(self):
-        open_host()
+        add_host_addresses()
         super().setUp()
         self.start_control_plane()
         stack = self.enterContext(ExitStack())
-        self.authority = CertificateAuthority(self.folder)
+        self.authority = CertificateAuthority(self.directory)
         self.edge = EdgeServer(stack, HOST)
         certificate = self.authority.issue("new", 90)
-        resolver = self.folder / "resolv.conf"
+        resolver = self.directory / "resolv.conf"
         resolver.write_text(f"nameserver {HOST}\n")
 
         resolver_prefix = [

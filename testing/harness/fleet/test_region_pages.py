@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from harness.clock import from_text, wait_for
+from harness.clock import parse_timestamp, wait_for
 
 from .browser import Browser
 from .case import TIMEOUT, FleetCase
@@ -40,7 +40,7 @@ class RegionPages(FleetCase):
             if (
                 result["outcome"] != "fail"
                 and not result.get("burst_id")
-                and from_text(result["due_at"]) < end
+                and parse_timestamp(result["due_at"]) < end
             ):
                 durations[result["region"]].append(sum(ms or 0 for ms in result["phases"].values()))
 
@@ -97,7 +97,7 @@ class RegionPages(FleetCase):
         )
         wait_for(
             "the last results",
-            lambda: from_text(stats_by_region()[SLOW_REGION]["checked_at"]) > end + 5,
+            lambda: parse_timestamp(stats_by_region()[SLOW_REGION]["checked_at"]) > end + 5,
         )
 
         expected = {

@@ -5,7 +5,7 @@ from collections import defaultdict
 
 import pytest
 
-from harness.clock import Broken, to_text, wait_for
+from harness.clock import HarnessError, format_timestamp, wait_for
 
 from .case import IS_CAMPAIGN, FleetCase
 
@@ -24,7 +24,7 @@ class Regions(FleetCase):
         )
 
     def assignment_counts(self, *agents):
-        return [self.installation.shown(agent)["monitors"] for agent in agents]
+        return [self.installation.get_agent(agent)["monitors"] for agent in agents]
 
     def wait_until_all_checked(self, count):
         earlier_count = len(self.checks)
@@ -35,14 +35,16 @@ class Regions(FleetCase):
 
     def test_replacing_each_agent_misses_no_check(self):
         count, interval = (1_000, "10s") if IS_CAMPAIGN else (30, "3s")
-        token = self.installation.token("here", uses=6, ephemeral=True, expires_in="365d")
-        old_agents = [self.installation.join(token) for _ in range(3)]
+        token = self.installation.create_enrolment_token(
+            "here", uses=6, ephemeral=True, expires_in="365d"
+        )
+        old_agents = [self.installation.start_agent_with_token(token) for _ in range(3)]
         self.apply_monitors(count, interval)
         self.wait_until_all_checked(count)
 
         new_agents = []
         for agent in old_agents:
-            new_agents.append(self.installation.join(token))
+            new_agents.append(self.installation.start_agent_with_token(token))
             agent.shut_down()
             self.assertEqual(self.assignment_counts(agent), [0])
         wait_for("the monitors to spread", lambda: min(self.assignment_counts(*new_agents)) > 0)
@@ -70,14 +72,14 @@ class Regions(FleetCase):
         self.assertIn("limit of 6 agents", stdout)
 
     def test_monitors_move_away_from_restricted_and_draining_agents(self):
-        token = self.installation.token("here", uses=3)
-        restricted = self.installation.join(token, {"egress.ports": [1]})
-        unrestricted = self.installation.join(token)
+        token = self.installation.create_enrolment_token("here", uses=3)
+        restricted = self.installation.start_agent_with_token(token, {"egress.ports": [1]})
+        unrestricted = self.installation.start_agent_with_token(token)
         self.apply_monitors(16, "2s")
         self.wait_until_all_checked(16)
         self.assertEqual(self.assignment_counts(restricted, unrestricted), [0, 16])
 
-        third = self.installation.join(token)
+        third = self.installation.start_agent_with_token(token)
         self.assertTrue(self.api.call("POST", f"agents/{unrestricted.id}/drain")["draining"])
         wait_for(
             "the agent to drain",
@@ -93,7 +95,9 @@ class Regions(FleetCase):
     @pytest.mark.slow
     def test_private_region_keeps_its_outage_through_a_rename(self):
         self.installation.connect_agent("public")
-        private = self.installation.join(self.installation.token("customer", private=True))
+        private = self.installation.start_agent_with_token(
+            self.installation.create_enrolment_token("customer", private=True)
+        )
         public_monitor = self.create_monitor(
             "everywhere", http={"headers": {"Authorization": "Bearer only-for-public"}}
         )
@@ -106,7 +110,7 @@ class Regions(FleetCase):
             {check[:2] for check in self.checks}, {("everywhere", "public"), ("named", "customer")}
         )
         self.assertNotIn(
-            b"only-for-public", (private.state / "assignments/current.set").read_bytes()
+            b"only-for-public", (private.state_dir / "assignments/current.set").read_bytes()
         )
         self.assertEqual(
             [
@@ -120,7 +124,7 @@ class Regions(FleetCase):
         wait_for("the alert", lambda: self.notifications)
         failing_at = time.time()
         region = next(region for region in self.api.items("regions") if region["private"])
-        with self.assertRaisesRegex(Broken, "409"):
+        with self.assertRaisesRegex(HarnessError, "409"):
             self.api.call("PATCH", f"regions/{region['id']}", {"name": "public"})
         self.api.call("PATCH", f"regions/{region['id']}", {"name": "Acme EU"})
         self.assertEqual(
@@ -139,7 +143,7 @@ class Regions(FleetCase):
         )
 
         explanation = self.api.call(
-            "GET", f"monitors/{private_monitor}/explain?at={to_text(failing_at)}"
+            "GET", f"monitors/{private_monitor}/explain?at={format_timestamp(failing_at)}"
         )
         self.assertEqual(
             (explanation["vote"]["verdict"], [vote["region"] for vote in explanation["seats"]]),

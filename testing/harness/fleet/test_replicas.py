@@ -45,7 +45,7 @@ class Replicas(FleetCase):
 
         self.api.address = addresses[0]
         wait_for("the first replica", self.replicas[addresses[0]].is_ready)
-        self.installation.sign_in()
+        self.installation.set_up_account()
         self.agent = self.installation.connect_agent("here", {"link.transport": "quic"})
         self.monitor_id = self.create_monitor("shop")
         self.wait_for_new_result(self.monitor_id, 10, "the first result")

@@ -10,8 +10,8 @@ class Restores(FleetCase):
         self.start_control_plane()
         self.installation.connect_agent("east")
         monitor = self.create_monitor("shop")
-        backup = self.folder / "backup"
-        passphrase = self.folder / "passphrase"
+        backup = self.directory / "backup"
+        passphrase = self.directory / "passphrase"
         passphrase.write_text("for this test only")
         self.control_plane.run("keys", "rotate", "link")
         wait_for(
@@ -23,11 +23,11 @@ class Restores(FleetCase):
         self.assertIn("Make a new backup", self.control_plane.run("keys", "retire", "link"))
         # Restart the control plane, so that the agent reconnects and learns that the old key is
         # retired.
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             pass
         self.wait_for_new_result(monitor, 30, "a result with the new key")
 
-        with self.installation.control_plane_absent(kill=False):
+        with self.installation.control_plane_stopped(kill=False):
             self.control_plane.run("restore", "--replace", backup, "--passphrase-file", passphrase)
         self.api.log_in()
         self.wait_for_new_result(monitor, 30, "a result after the restore")

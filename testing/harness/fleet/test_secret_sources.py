@@ -58,7 +58,7 @@ class SecretSources(FleetCase):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
         url = f"http://127.0.0.1:{server.server_port}"
-        self.token_file = self.folder / "token"
+        self.token_file = self.directory / "token"
         secrets = {
             "allow": ["vault:secret/", "aws:shop/"],
             "vault_url": url,
@@ -78,7 +78,7 @@ class SecretSources(FleetCase):
         )
 
     def create_secret(self, source):
-        status, body = self.api.exchange(
+        status, body = self.api.raw_request(
             "POST", "/api/v1/secrets", {"name": "A", "hosts": ["example.com"], "source": source}
         )
         return status, body.decode()

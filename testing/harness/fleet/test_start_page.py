@@ -36,7 +36,7 @@ class StartPage(FleetCase):
         ]
         return sum(map(bool, baselines)) == len(BASELINE_DELAYS) * len(REGIONS)
 
-    @pytest.mark.slow_region
+    @pytest.mark.slow
     def test_dashboard_describes_and_sorts_problems(self):
         self.slow_region = None
         self.start_control_plane(SHORT_WAITS)

@@ -17,10 +17,10 @@ from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 
-from harness.api import OWNER
+from harness.api import OWNER_CREDENTIALS
 from harness.clock import wait_for
 from harness.collector import Collector
-from harness.http_servers import Servers
+from harness.http_servers import HttpServers
 
 from .case import BIN_DIR, TIMEOUT, FleetCase
 
@@ -39,7 +39,7 @@ class TracedService:
         )
         self.tracer = provider.get_tracer(name)
         self.status = status
-        address = Servers().listen(FleetCase.host, self.handle_request, SECRET.encode())
+        address = HttpServers().listen(FleetCase.host, self.handle_request, SECRET.encode())
         self.url = f"http://{address}/{SECRET}?key={SECRET}"
 
     async def handle_request(self, headers: Mapping[str, str], _body: bytes) -> int:
@@ -162,7 +162,7 @@ class Tracing(FleetCase):
         self.start_with_exporter(collector.url)
         self.create_monitor("plain", target=f"http://{self.target}/{SECRET}")
         collector.find(name="check", is_error=False)
-        self.api.exchange("GET", f"/{SECRET}/{SECRET}")
+        self.api.raw_request("GET", f"/{SECRET}/{SECRET}")
         unsampled = "1" * 32
         sampled = "2" * 32
         parent = "3" * 16
@@ -181,7 +181,7 @@ class Tracing(FleetCase):
         )
         self.assertNotIn(unsampled, [span.trace for span in collector.spans])
         wait_for("the trace id in the log", lambda: self.is_logged("answered", sampled))
-        for secret in (SECRET, self.api.token, *OWNER.values()):
+        for secret in (SECRET, self.api.token, *OWNER_CREDENTIALS.values()):
             self.assertNotIn(secret.encode(), b"".join(collector.bodies))
 
     def test_hanging_collector_delays_neither_notification_nor_shutdown(self) -> None:
@@ -224,7 +224,7 @@ class Tracing(FleetCase):
         server = grpc.server(ThreadPoolExecutor(1))
         health_pb2_grpc.add_HealthServicer_to_server(recorder, server)
         port = server.add_insecure_port(f"{self.host}:0")
-        address = Servers().listen(self.host, recorder.handle_request)
+        address = HttpServers().listen(self.host, recorder.handle_request)
         server.start()
         self.addCleanup(server.stop, 0)
         untraced = {"name": "one", "target": f"http://{address}/"}
@@ -256,7 +256,7 @@ class Tracing(FleetCase):
         ):
             self.assertIn(
                 rule.encode(),
-                self.api.exchange("POST", "/api/v1/monitors", untraced | TRACING_FIELDS | fields)[
-                    1
-                ],
+                self.api.raw_request(
+                    "POST", "/api/v1/monitors", untraced | TRACING_FIELDS | fields
+                )[1],
             )

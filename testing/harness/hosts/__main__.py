@@ -8,8 +8,8 @@ import re
 import sys
 import time
 
-from harness.api import OWNER, Api
-from harness.clock import Broken, wait_for
+from harness.api import OWNER_CREDENTIALS, Api
+from harness.clock import HarnessError, wait_for
 
 from . import first_alert, install_command
 from .host import (
@@ -50,7 +50,7 @@ def install(host: Host) -> re.Match[str]:
 
 def register(setup_url: re.Match[str]) -> Api:
     api = Api(setup_url[1])
-    api.call("POST", "auth/register", OWNER | {"setup_code": setup_url[2]})
+    api.call("POST", "auth/register", OWNER_CREDENTIALS | {"setup_code": setup_url[2]})
     api.log_in()
     wait_for(
         "the own agent",
@@ -66,7 +66,7 @@ def check_quick_start() -> None:
         host.shell(
             "set -x\n"
             + first_alert.ALLOW_LOOPBACK
-            + first_alert.build_script(OWNER["email"], OWNER["password"])
+            + first_alert.build_script(OWNER_CREDENTIALS["email"], OWNER_CREDENTIALS["password"])
             + INVALID_RELOAD_SCRIPT
         )
         print("manual: the quick start leads to the first alert and its resolution", flush=True)
@@ -80,8 +80,8 @@ def set_up_in_browser(host: Host, setup_url: re.Match[str]) -> Api:
         "MODULES": f"{REPO_ROOT}/control-plane/console",
     }
     variables |= {
-        "EMAIL": OWNER["email"],
-        "PASSWORD": OWNER["password"],
+        "EMAIL": OWNER_CREDENTIALS["email"],
+        "PASSWORD": OWNER_CREDENTIALS["password"],
         "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
     }
     started = time.monotonic()
@@ -126,7 +126,7 @@ def check_individual_packages() -> None:
             TIMEOUT_SECONDS,
         )
 
-        is_loopback_only = not Api(f"{host.address}:4000").accepts("/ready")
+        is_loopback_only = not Api(f"{host.address}:4000").responds_ok("/ready")
         require(
             "an existing installation stays as it is",
             "No changes were made" in output and is_loopback_only,
@@ -200,5 +200,5 @@ ensure_image()
 try:
     for name in sys.argv[1:] or PARTS:
         PARTS[name]()
-except Broken as error:
+except HarnessError as error:
     sys.exit(f"manual: FAILED: {error}")

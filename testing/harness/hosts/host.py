@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from harness.clock import Broken, wait_for
+from harness.clock import HarnessError, wait_for
 
 REPO_ROOT = Path(__file__).resolve().parents[3]
 IMAGE = "localhost/hyperverge-manual"
@@ -94,7 +94,7 @@ class Host:
         exit_code, output = self.try_shell(commands, user)
         if exit_code != code:
             journal = self.try_shell("journalctl --no-pager --lines=30")[1]
-            raise Broken(
+            raise HarnessError(
                 f"{self.name}: {commands}\nexits with {exit_code}, not {code}:\n{output}\n{journal}"
             )
         return output
@@ -148,5 +148,5 @@ def new_host(name: str) -> Iterator[Host]:
 
 def require(description: str, condition: object, details: object = "") -> None:
     if not condition:
-        raise Broken(f"expectation failed: {description}\n{details}")
+        raise HarnessError(f"expectation failed: {description}\n{details}")
     print(f"manual: {description}", flush=True)

@@ -13,11 +13,11 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-from harness.alerting import Alerting
+from harness.alerting import AlertReceivers
 from harness.clock import INTERRUPTED
 from harness.database import scratch_database
 from harness.installation import SHORT_WAITS, Installation
-from harness.limits import SETTLE_DEADLINE
+from harness.limits import SETTLE_TIMEOUT
 
 from . import installation_events, monitor_events, report
 from .limits import MAX_PRINTED_FAILURES
@@ -93,7 +93,7 @@ def parse_options() -> Options:
     add_argument(
         "--deadline",
         type=float,
-        default=SETTLE_DEADLINE,
+        default=SETTLE_TIMEOUT,
         help="seconds to wait for correct results, at least 20",
     )
     add_argument(
@@ -127,7 +127,7 @@ def run_rounds(
             "POST", "api-tokens", {"name": "timeline", "role": "admin"}
         )
         installation.api.token = response["token"]
-        alerting = Alerting(installation)
+        alerting = AlertReceivers(installation)
         for plan in plans:
             current = Round(installation, alerting, plan)
             current.run()

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from math import inf
 
-from harness.spans import Span, State, Track
+from harness.spans import Span, State, StateTrack
 
 from .limits import MIN_UNCONFIRMED_OUTAGE, RESULT_LOSS_WINDOW
 from .log import InstallationLog, Interpretation, MonitorLog, MonitorSettings, Request
@@ -16,7 +16,7 @@ TIMING_MARGIN_SECONDS = 0.5
 
 def expected_verdicts(
     log: MonitorLog, installation: InstallationLog, interpretation: Interpretation, now: float
-) -> Track:
+) -> StateTrack:
     relevant_requests = [
         request
         for request in list(log.requests)
@@ -61,7 +61,7 @@ def expected_verdicts(
     first_checks = [region_requests[0].at for region_requests in requests.values()]
     times = [*edits, *changes, *first_checks, *revoked_at.values()]
 
-    unconfirmed = Track.sampled(
+    unconfirmed = StateTrack.sampled(
         times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down"
     )
     min_length = MIN_UNCONFIRMED_OUTAGE + (
@@ -72,7 +72,7 @@ def expected_verdicts(
         for span in unconfirmed.spans("down", Span(min(times), now))
         if span.length >= min_length
     ]
-    return Track.sampled(
+    return StateTrack.sampled(
         times, lambda at: verdict_at(at, any(span.contains(at) for span in long_failures))
     )
 
@@ -98,7 +98,7 @@ def affects_verdict(
 
 def region_track(
     requests: Sequence[Request], log: MonitorLog, interpretation: Interpretation, now: float
-) -> Track:
+) -> StateTrack:
     """Returns one region's state over time. A pause resets it to `none` until the next check."""
     pauses = [
         interpretation.effective_time(revision.api_call)
@@ -124,7 +124,7 @@ def region_track(
         if is_stale or paused_at < inf:
             state = "unknown"
             streak = []
-    return Track(changes)
+    return StateTrack(changes)
 
 
 def required_streak(state: State, observed: State, settings: MonitorSettings) -> int:

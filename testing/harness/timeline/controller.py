@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 from harness.clock import wait_for
 from harness.installation import Installation
-from harness.limits import REGIONS, START_DEADLINE
+from harness.limits import REGIONS, START_TIMEOUT
 from harness.programs import Config
 from harness.spans import Span
 
@@ -33,10 +33,10 @@ class InstallationController:
         return span
 
     @contextmanager
-    def control_plane_absent(self, kill: bool) -> Iterator[None]:
-        with self.installation.present:
+    def control_plane_stopped(self, kill: bool) -> Iterator[None]:
+        with self.installation.edit_lock:
             start = time.time()
-            with self.installation.control_plane_absent(kill):
+            with self.installation.control_plane_stopped(kill):
                 yield
             self.log.downtimes.append(
                 self.log_action(start, f"the control plane is {'killed' if kill else 'stopped'}")
@@ -68,13 +68,13 @@ class InstallationController:
         self.add_agent(region, {"link.transport": transport})
 
         try:
-            wait_for("the new agent to connect", installation.agents_are_online, START_DEADLINE)
+            wait_for("the new agent to connect", installation.agents_are_online, START_TIMEOUT)
             if drains:
                 self.api.call("POST", f"agents/{old_agent.id}/drain")
                 wait_for(
                     "the draining",
-                    lambda: not installation.shown(old_agent)["monitors"],
-                    START_DEADLINE,
+                    lambda: not installation.get_agent(old_agent)["monitors"],
+                    START_TIMEOUT,
                 )
         finally:
             old_agent.stop(kill=False)
@@ -100,7 +100,7 @@ class InstallationController:
                 agent["old_keys"] for agent in self.api.items("agents", state="enrolled")
             )
 
-        wait_for("the agents to learn the keys", agents_have_new_keys, START_DEADLINE)
+        wait_for("the agents to learn the keys", agents_have_new_keys, START_TIMEOUT)
         for kind in kinds:
             self.installation.control_plane.run("keys", "retire", kind)
         self.log_action(

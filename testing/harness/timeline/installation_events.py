@@ -60,7 +60,7 @@ def add_region(controller: InstallationController, rng: Random, settings: Config
 def restart_control_plane(
     controller: InstallationController, rng: Random, is_long: bool, kill: bool
 ) -> None:
-    with controller.control_plane_absent(kill):
+    with controller.control_plane_stopped(kill):
         sleep(
             controller.pace.random_duration(rng, LONG_DOWNTIME)
             if is_long
@@ -71,7 +71,7 @@ def restart_control_plane(
 def restart_everything(controller: InstallationController, rng: Random) -> None:
     with (
         controller.agents_stopped(REGIONS, kill=False),
-        controller.control_plane_absent(kill=False),
+        controller.control_plane_stopped(kill=False),
     ):
         sleep(controller.pace.random_duration(rng, LONG_DOWNTIME))
 

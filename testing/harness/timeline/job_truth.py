@@ -3,7 +3,7 @@
 from bisect import bisect_right
 from math import ceil
 
-from harness.spans import Span, State, Track
+from harness.spans import Span, State, StateTrack
 
 from .limits import JOB_GRACE, JOB_INTERVAL
 from .log import InstallationLog, Interpretation, MonitorLog
@@ -14,7 +14,7 @@ RESTART_MARGIN_SECONDS = 2.0
 
 def expected_verdicts(
     log: MonitorLog, installation: InstallationLog, interpretation: Interpretation, now: float
-) -> Track:
+) -> StateTrack:
     created = interpretation.effective_time(log.revisions[0].api_call)
     period_starts = [created, *(interpretation.effective_time(call) for call in list(log.pings))]
     deadlines = [next_ping_deadline(log, at, interpretation) for at in period_starts]
@@ -39,7 +39,7 @@ def expected_verdicts(
 
     edits = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
     edges = [at for span in grace_periods for at in (span.start, span.end)]
-    return Track.sampled(
+    return StateTrack.sampled(
         (at for at in [*period_starts, *deadlines, *edits, *edges] if at <= now), verdict_at
     )
 

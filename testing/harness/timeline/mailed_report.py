@@ -7,10 +7,10 @@ import time
 from contextlib import closing
 from uuid import UUID
 
-from harness.answers import STATES, History
 from harness.database import query
 from harness.installation import Installation
-from harness.limits import REQUEST_DEADLINE
+from harness.limits import REQUEST_TIMEOUT
+from harness.responses import STATES, History
 from harness.spans import Span
 
 
@@ -31,7 +31,7 @@ def enqueue(installation: Installation, name: str, span: Span) -> None:
     if is_sqlite:
         with (
             closing(
-                sqlite3.connect(url.removeprefix("sqlite://"), timeout=REQUEST_DEADLINE)
+                sqlite3.connect(url.removeprefix("sqlite://"), timeout=REQUEST_TIMEOUT)
             ) as database,
             database,
         ):
@@ -42,7 +42,7 @@ def enqueue(installation: Installation, name: str, span: Span) -> None:
 
 def read_rows(installation: Installation, name: str, span: Span) -> dict[str, History] | None:
     """Returns the rows of the CSV attachment by target, or `None` if the email hasn't arrived."""
-    for mail in list(installation.mailbox.mails):
+    for mail in list(installation.mailbox.emails):
         if f"{name}@" in mail["to"]:
             [table] = (
                 part.get_content()

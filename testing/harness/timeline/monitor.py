@@ -6,8 +6,8 @@ import zlib
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-from harness.alerting import TEAMS, channels_of
-from harness.clock import INTERRUPTED, duration, to_text
+from harness.alerting import TEAMS, team_channels
+from harness.clock import INTERRUPTED, format_duration, format_timestamp
 from harness.installation import Installation
 from harness.limits import REGIONS
 from harness.spans import Span
@@ -30,7 +30,7 @@ class Monitor:
         self.log = MonitorLog()
         self.retired = threading.Event()
         self.team = TEAMS[zlib.crc32(settings.name.encode()) % len(TEAMS)]
-        body = {**api_fields(settings, self.team), "notify": ["hook", *channels_of(self.team)]}
+        body = {**api_fields(settings, self.team), "notify": ["hook", *team_channels(self.team)]}
         if settings.is_job:
             # Jobs with the same target would be grouped.
             body["target"] = settings.name
@@ -62,7 +62,7 @@ class Monitor:
         )
 
     def edit(self, settings: MonitorSettings) -> None:
-        """Sends the fields that differ. The caller holds `installation.present`."""
+        """Sends the fields that differ. The caller holds `installation.edit_lock`."""
         old = api_fields(self.settings, self.team)
         new = api_fields(settings, self.team)
         changes = {name: value for name, value in new.items() if value != old.get(name)}
@@ -93,8 +93,8 @@ class Monitor:
         matchers = {"labels": dict([label])} if label else {"monitors": [self.settings.name]}
         body = {
             "matchers": matchers,
-            "starts_at": to_text(span.start),
-            "ends_at": to_text(span.end),
+            "starts_at": format_timestamp(span.start),
+            "ends_at": format_timestamp(span.end),
         }
 
         if suppression.kind == "silence":
@@ -117,7 +117,7 @@ class Monitor:
                 start = time.time()
                 if not any(
                     fault.span.contains(start) for fault in self.log.faults
-                ) and self.api.accepts(path):
+                ) and self.api.responds_ok(path):
                     self.log.pings.append(Span(start, time.time()))
                 self.retired.wait(due - time.time())
                 due += JOB_INTERVAL
@@ -139,7 +139,7 @@ def api_fields(settings: MonitorSettings, team: str) -> dict[str, object]:
     body: dict[str, object] = {
         "name": settings.name,
         "labels": {**settings.labels, "owner": team},
-        "interval": duration(settings.interval),
+        "interval": format_duration(settings.interval),
         "enabled": settings.enabled,
     }
     no_flap_detection = {"flap": {"changes": 0}}
@@ -147,7 +147,7 @@ def api_fields(settings: MonitorSettings, team: str) -> dict[str, object]:
         return {
             **body,
             "kind": "heartbeat",
-            "heartbeat": {"grace": duration(JOB_GRACE)},
+            "heartbeat": {"grace": format_duration(JOB_GRACE)},
             "policy": no_flap_detection,
         }
 
@@ -157,15 +157,15 @@ def api_fields(settings: MonitorSettings, team: str) -> dict[str, object]:
         else settings.quorum,
         "fail_after": settings.fail_after,
         "recover_after": settings.recover_after,
-        **({"stale_after": duration(settings.stale_after)} if settings.stale_after else {}),
+        **({"stale_after": format_duration(settings.stale_after)} if settings.stale_after else {}),
         **no_flap_detection,
     }
 
     if settings.warns_if_slow:
-        body["warn"] = {"latency": duration(WARN_LATENCY)}
+        body["warn"] = {"latency": format_duration(WARN_LATENCY)}
     return {
         **body,
-        "timeout": duration(settings.timeout),
+        "timeout": format_duration(settings.timeout),
         "regions": list(settings.regions),
         "policy": policy,
     }

@@ -32,7 +32,7 @@ class EventContext:
     pace: Pace
 
     def edit(self, change: Callable[[MonitorSettings], MonitorSettings]) -> None:
-        with self.monitor.installation.present:
+        with self.monitor.installation.edit_lock:
             self.monitor.edit(change(self.monitor.settings))
 
     def set_label(self, name: str, value: str) -> None:
@@ -93,7 +93,7 @@ def pause_and_resume(context: EventContext) -> None:
 
 
 def delete(context: EventContext) -> None:
-    with context.monitor.installation.present:
+    with context.monitor.installation.edit_lock:
         context.monitor.delete()
 
 

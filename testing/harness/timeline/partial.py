@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 
-from harness.answers import Notification
-from harness.clock import sleep, to_text
+from harness.clock import format_timestamp, sleep
 from harness.installation import Installation
+from harness.responses import Notification
 from harness.spans import Span
 
 from .limits import POLL_INTERVAL
@@ -99,7 +99,7 @@ def monitor_notifications(
 
 
 def check_failure_counts(monitor: Monitor, span: Span) -> list[str]:
-    query = f"history?monitor={monitor.id}&from={to_text(span.start)}&to={to_text(span.end)}"
+    query = f"history?monitor={monitor.id}&from={format_timestamp(span.start)}&to={format_timestamp(span.end)}"
     checks = monitor.api.call("GET", query)["items"][0].get("checks")
     if checks is None:
         return ["the history has no share of good checks"]

@@ -16,7 +16,7 @@ STATE_LABELS = {"up": "ok", "degraded": "slow", "down": "failed"}
 def describe_failure(test_round: Round, comparison: MonitorComparison) -> Iterator[str]:
     """Yields the full context of a failure. Times are seconds after the start of the round."""
     truth = comparison.truth
-    answers = comparison.answers
+    observations = comparison.observations
     origin = test_round.span.start
     plan = test_round.plan
     log = truth.log
@@ -34,14 +34,14 @@ def describe_failure(test_round: Round, comparison: MonitorComparison) -> Iterat
     for entry in sorted(
         [*faults, *log.entries, *test_round.log.entries], key=lambda entry: entry.span.start
     ):
-        yield f"    {entry.span.text(origin)}: {entry.text}"
+        yield f"    {entry.span.describe(origin)}: {entry.text}"
 
     yield "  what the target saw:"
     for region in sorted({request.region for request in log.requests}):
         requests = [request for request in log.requests if request.region == region]
         runs = [list(run) for _, run in groupby(requests, lambda request: request.state)]
         texts = (
-            f"{len(run)} {STATE_LABELS[run[0].state]} {Span(run[0].at, run[-1].at).text(origin)}"
+            f"{len(run)} {STATE_LABELS[run[0].state]} {Span(run[0].at, run[-1].at).describe(origin)}"
             for run in runs
         )
         yield f"    {region}: {', '.join(texts)}"
@@ -50,23 +50,24 @@ def describe_failure(test_round: Round, comparison: MonitorComparison) -> Iterat
         yield f"    accepted reports: {' '.join(f'{call.end - origin:.1f}' for call in log.pings)}"
     for interpretation, track in zip(Interpretation, truth.history):
         pieces = ", ".join(
-            f"{state} {span.text(origin)}" for span, state in track.pieces(test_round.span)
+            f"{state} {span.describe(origin)}" for span, state in track.segments(test_round.span)
         )
         yield f"  truth, {interpretation.value} reading: {pieces}"
 
-    yield from (f"  history {section.text(origin)}" for section in answers.history)
-    if answers.report:
-        yield f"  report {answers.report.text(origin)}"
-    if answers.mailed:
-        yield f"  mailed report {answers.mailed.text(origin)}"
+    yield from (f"  history {section.describe(origin)}" for section in observations.history)
+    if observations.report:
+        yield f"  report {observations.report.describe(origin)}"
+    if observations.emailed_report:
+        yield f"  mailed report {observations.emailed_report.describe(origin)}"
 
-    for incident in answers.incidents:
-        yield f"  incident {incident.text(origin)}"
-        yield from (f"    {event}" for event in answers.timelines.get(incident.id, ()))
+    for incident in observations.incidents:
+        yield f"  incident {incident.describe(origin)}"
+        yield from (f"    {event}" for event in observations.timelines.get(incident.id, ()))
     yield from (
-        f"  notification {notification.text(origin)}" for notification in answers.notifications
+        f"  notification {notification.describe(origin)}"
+        for notification in observations.notifications
     )
-    if view := answers.page:
+    if view := observations.page:
         yield f"  status page at {view.page.at - origin:.1f}: {view.page.headline!r}, {view.part}"
 
 
@@ -111,7 +112,10 @@ def summarise_rounds(rounds: Sequence[Round]) -> Iterator[str]:
 
     outages = [outage for _, comparison in comparisons for outage in comparison.truth.outages]
     error = max(
-        (max_downtime_error(comparison.truth, comparison.answers) for _, comparison in comparisons),
+        (
+            max_downtime_error(comparison.truth, comparison.observations)
+            for _, comparison in comparisons
+        ),
         default=0.0,
     )
     yield f"\n{len(comparisons)} monitors in {len(rounds)} rounds were down {len(outages)} times."

@@ -7,11 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from math import inf
 
-from harness.alerting import Alerting
-from harness.answers import Answers, History, Incident, Page, PageView, ReportedMonitor
+from harness.alerting import AlertReceivers
 from harness.clock import sleep, sleep_until, wait_for
 from harness.installation import Installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
+from harness.responses import History, Incident, Observations, PageView, ReportedMonitor, StatusPage
 from harness.spans import Span
 
 from . import checks, installation_events, mailed_report, monitor_events, partial
@@ -32,13 +32,15 @@ class MonitorComparison:
 
     plan: MonitorPlan
     truth: GroundTruth
-    answers: Answers
+    observations: Observations
     # Pairs of check name and problem description.
     problems: list[tuple[str, str]]
 
 
 class Round:
-    def __init__(self, installation: Installation, alerting: Alerting, plan: RoundPlan) -> None:
+    def __init__(
+        self, installation: Installation, alerting: AlertReceivers, plan: RoundPlan
+    ) -> None:
         self.installation = installation
         self.api = installation.api
         self.plan = plan
@@ -59,7 +61,7 @@ class Round:
     def run(self) -> None:
         self.create_monitors([plan for plan in self.plan.monitors if not plan.settings.is_job])
         partly_failing = partial.create_monitor(self.installation, f"{self.prefix}-partial")
-        warm_up = START_DEADLINE + WARM_UP_CHECKS * self.plan.pace.interval
+        warm_up = START_TIMEOUT + WARM_UP_CHECKS * self.plan.pace.interval
         wait_for(
             "the first checks",
             lambda: all(monitor.is_warmed_up() for monitor in self.monitors),
@@ -185,9 +187,9 @@ class Round:
                     ("past", "the answers were right before the monitor was retired")
                 )
 
-            earlier = self.final_history.setdefault(monitor, comparison.answers.history)
-            if earlier != comparison.answers.history:
-                description = "; ".join(section.text(self.span.start) for section in earlier)
+            earlier = self.final_history.setdefault(monitor, comparison.observations.history)
+            if earlier != comparison.observations.history:
+                description = "; ".join(section.describe(self.span.start) for section in earlier)
                 comparison.problems.append(("past", f"history was {description}"))
 
     def poll_until_correct(self, monitors: list[Monitor], seconds: float) -> None:
@@ -202,11 +204,13 @@ class Round:
                 for objective in self.api.items("objectives")
                 if objective["state"]
             }
-            mailed = mailed_report.read_rows(self.installation, self.prefix, self.span) or {}
+            emailed_report = (
+                mailed_report.read_rows(self.installation, self.prefix, self.span) or {}
+            )
             for monitor in monitors:
                 page = pages.get(self.page_names.get(monitor, ""))
                 objective = states[monitor.id]["budget"]["status"] if monitor.id in states else None
-                reported = (report.get(monitor.id), objective, mailed.get(monitor.target))
+                reported = (report.get(monitor.id), objective, emailed_report.get(monitor.target))
                 self.comparisons[monitor] = self.compare(monitor, incidents, page, reported)
             monitors = [monitor for monitor in monitors if self.comparisons[monitor].problems]
             if not monitors or time.monotonic() > deadline:
@@ -217,7 +221,7 @@ class Round:
         self,
         monitor: Monitor,
         all_incidents: Sequence[Incident],
-        page: Page | None,
+        page: StatusPage | None,
         reported: tuple[ReportedMonitor | None, str | None, History | None],
     ) -> MonitorComparison:
         truth = GroundTruth(
@@ -253,18 +257,21 @@ class Round:
                 self.api.history(monitor.id, lifetime) if exists else None,
             )
 
-        answers = Answers(
+        observations = Observations(
             history, incidents, notifications, open_groups, timelines, view, *reported
         )
         team_alerts = [alert for alert in list(self.alerting.alerts) if alert.team == monitor.team]
         problems = [
-            ("alert", problem) for problem in alerts.find_problems(truth, answers, team_alerts)
+            ("alert", problem) for problem in alerts.find_problems(truth, observations, team_alerts)
         ]
-        if self.email_requested and not answers.mailed:
+        if self.email_requested and not observations.emailed_report:
             problems.append(("mailed report", "no mailed report has the monitor"))
 
         return MonitorComparison(
-            self.monitors[monitor], truth, answers, checks.find_problems(truth, answers) + problems
+            self.monitors[monitor],
+            truth,
+            observations,
+            checks.find_problems(truth, observations) + problems,
         )
 
 

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from unittest import TestCase
 
-from harness.answers import Notification
-from harness.spans import Bounds, Span, State, time_in
+from harness.responses import Notification
+from harness.spans import Bounds, Span, State, time_in_state
 
 from .log import InstallationLog, MonitorLog, MonitorSettings, Request, Revision, Suppression
 from .partial import monitor_notifications
@@ -31,7 +31,7 @@ def seconds_in_state(
     state: State, log: MonitorLog, end: float, installation: InstallationLog | None = None
 ) -> Bounds:
     truth = GroundTruth(log, installation or InstallationLog(), Span(0, end), [], end)
-    return time_in(state, truth.history, truth.span)
+    return time_in_state(state, truth.history, truth.span)
 
 
 class HttpMonitors(TestCase):

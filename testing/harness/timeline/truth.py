@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from harness.spans import Bounds, Span, State, Track, split
+from harness.spans import Bounds, Span, State, StateTrack, split_span
 
 from . import check_truth, job_truth
 from .limits import JOB_TOLERANCE_INTERVAL, TOLERANCE_INTERVALS
@@ -56,7 +56,7 @@ class GroundTruth:
 
     def sections(self) -> list[Span]:
         """Splits the round between faults, so that the errors of two outages can't cancel out."""
-        return split(
+        return split_span(
             self.span,
             (
                 (earlier.span.end + later.span.start) / 2
@@ -93,10 +93,10 @@ class GroundTruth:
         return {
             self.is_suppressed(piece.start, interpretation, ("maintenance", "silence"))
             for interpretation in Interpretation
-            for piece in split(span, self.suppression_change_times(interpretation))
+            for piece in split_span(span, self.suppression_change_times(interpretation))
         }
 
-    def with_maintenance(self, verdicts: Track, interpretation: Interpretation) -> Track:
+    def with_maintenance(self, verdicts: StateTrack, interpretation: Interpretation) -> StateTrack:
         def state_at(at: float) -> State:
             state = verdicts.at(at)
             return (
@@ -105,7 +105,7 @@ class GroundTruth:
                 else state
             )
 
-        return Track.sampled(
+        return StateTrack.sampled(
             [*verdicts.times, *self.suppression_change_times(interpretation)], state_at
         )
 
@@ -113,7 +113,7 @@ class GroundTruth:
         def any_down(at: float) -> State:
             return "down" if any(track.at(at) == "down" for track in self.verdicts) else "up"
 
-        possibly_down = Track.sampled(
+        possibly_down = StateTrack.sampled(
             (at for track in self.verdicts for at in track.times), any_down
         )
         outages: list[Outage] = []

@@ -10,7 +10,7 @@ from harness.benchmarks.generated_history import (
     MonitorPlan,
     generate_history,
 )
-from harness.clock import Broken, from_text
+from harness.clock import HarnessError, parse_timestamp
 from harness.installation import Installation
 from harness.spans import Span
 
@@ -23,7 +23,7 @@ def assert_generation_rejected(
 ) -> None:
     try:
         generate_history(installation, plan)
-    except Broken as error:
+    except HarnessError as error:
         assert expected_error in str(error), f"the refusal lacks `{expected_error}`: {error}"
     else:
         raise AssertionError(f"generate-past did not refuse with `{expected_error}`")
@@ -86,10 +86,13 @@ def check_slowdown(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> No
     ]
     assert (reported_region, reported["phase"]) == (region, "tls"), reported
     assert (
-        abs(from_text(reported["started_at"]) - series[slow_indexes[0]].at) < TIME_TOLERANCE_SECONDS
+        abs(parse_timestamp(reported["started_at"]) - series[slow_indexes[0]].at)
+        < TIME_TOLERANCE_SECONDS
     ), reported
     recovered_at = series[slow_indexes[-1] + 1].at
-    assert abs(from_text(reported["ended_at"]) - recovered_at) < TIME_TOLERANCE_SECONDS, reported
+    assert abs(parse_timestamp(reported["ended_at"]) - recovered_at) < TIME_TOLERANCE_SECONDS, (
+        reported
+    )
 
 
 def check_events(api: Api, plan: HistoryPlan, checks: ChecksBySeries) -> None:

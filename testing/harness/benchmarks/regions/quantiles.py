@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 from harness.api import Api
 from harness.benchmarks.generated_history import DAY, HOUR, ChecksBySeries, GeneratedCheck
-from harness.clock import from_text, to_text
+from harness.clock import format_timestamp, parse_timestamp
 from harness.spans import Span
 
 MAX_RELATIVE_ERROR = 0.02
@@ -53,7 +53,7 @@ def quantile_errors(
         bisect_left(series, at, key=lambda check: check.at) for at in (span.start, span.end)
     )
     durations = sorted(check.duration_ms for check in series[first:last] if check.succeeded)
-    context = f"{context}, {to_text(span.start)} to {to_text(span.end)}"
+    context = f"{context}, {format_timestamp(span.start)} to {format_timestamp(span.end)}"
     counts = last - first, last - first - len(durations)
     assert (reported["checks"], reported["failed"]) == counts, (
         f"{context}: (checks, failed) are {counts}, not {reported}"
@@ -73,7 +73,10 @@ def quantile_errors(
 
 
 def comparison_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[QuantileError]:
-    items = api.items("region-comparison", **{"from": to_text(span.start), "to": to_text(span.end)})
+    items = api.items(
+        "region-comparison",
+        **{"from": format_timestamp(span.start), "to": format_timestamp(span.end)},
+    )
     cells = {(item["monitor"], cell["region"]): cell for item in items for cell in item["regions"]}
     assert cells.keys() == checks.keys(), f"the comparison has {sorted(cells)}"
     for series_key, cell in cells.items():
@@ -84,14 +87,18 @@ def series_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[Quan
     for monitor in api.items("monitors"):
         for points in CHART_POINT_COUNTS:
             query = urlencode(
-                {"from": to_text(span.start), "to": to_text(span.end), "points": points}
+                {
+                    "from": format_timestamp(span.start),
+                    "to": format_timestamp(span.end),
+                    "points": points,
+                }
             )
             chart = api.call("GET", f"monitors/{monitor['id']}/series?{query}")
             step = int(chart["step"][:-1]) * SECONDS_PER_UNIT[chart["step"][-1]]
             for region in chart["regions"]:
                 series_key = monitor["name"], region["region"]
                 for point in region["points"]:
-                    start = from_text(point["at"])
+                    start = parse_timestamp(point["at"])
                     yield from quantile_errors(
                         point,
                         checks[series_key],

@@ -4,11 +4,11 @@ import time
 from statistics import median
 from urllib.parse import urlencode
 
-from harness.api import STORED, Api
+from harness.api import STORED_RESULTS_METRIC, Api
 from harness.benchmarks.generated_history import DAY, HistoryPlan, create_monitors, generate_history
-from harness.clock import sleep, to_text, wait_for
+from harness.clock import format_timestamp, sleep, wait_for
 from harness.installation import Installation
-from harness.limits import SETTLE_DEADLINE, START_DEADLINE
+from harness.limits import SETTLE_TIMEOUT, START_TIMEOUT
 
 MAX_PAGE_LOAD_SECONDS = 1.0
 MAX_LEARNING_OVERHEAD = 0.1
@@ -24,7 +24,7 @@ def start_with_history(
     series_count = sum(len(monitor.regions) for monitor in plan.monitors)
     create_monitors(installation, plan, interval)
     # SQLite allows only one writer, so a running control plane would block the generator.
-    with installation.control_plane_absent(kill=False):
+    with installation.control_plane_stopped(kill=False):
         generate_history(installation, plan)
         installation.control_plane.configure({"latency.learn": learn_baselines})
 
@@ -32,7 +32,9 @@ def start_with_history(
         agent.start()
     api.log_in()
     wait_for(
-        "the first results", lambda: api.metric(STORED) >= series_count, START_DEADLINE + interval
+        "the first results",
+        lambda: api.metric(STORED_RESULTS_METRIC) >= series_count,
+        START_TIMEOUT + interval,
     )
 
     last_monitor = plan.monitors[-1].name
@@ -44,7 +46,7 @@ def start_with_history(
             for cell in item["regions"]
         )
 
-    wait_for("the bands", lambda: has_baselines() == learn_baselines, SETTLE_DEADLINE)
+    wait_for("the bands", lambda: has_baselines() == learn_baselines, SETTLE_TIMEOUT)
 
 
 def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
@@ -52,7 +54,7 @@ def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
 
     def fetch_pages(max_pages: float) -> tuple[float, int, int]:
         """Returns the elapsed seconds, the page count, and the number of cells with data."""
-        query = {"from": to_text(time.time() - days * DAY)}
+        query = {"from": format_timestamp(time.time() - days * DAY)}
         started = time.monotonic()
         pages = 0
         cells = 0
@@ -90,7 +92,10 @@ def measure_learning_overhead(
 
     def read_cpu_and_result_counts() -> list[tuple[float, float]]:
         return [
-            (installation.control_plane.cpu_seconds(), installation.api.metric(STORED))
+            (
+                installation.control_plane.cpu_seconds(),
+                installation.api.metric(STORED_RESULTS_METRIC),
+            )
             for installation in (with_learning, without_learning)
         ]
 

@@ -22,7 +22,7 @@ from harness.benchmarks.generated_history import (
     random_history_plan,
 )
 from harness.benchmarks.history_copy import copy_history
-from harness.clock import to_text
+from harness.clock import format_timestamp
 
 SMALL_RUN_OPTIONS = {"monitors": [4], "generated": 2, "days": 2, "interval": 300}
 MAX_REPORT_SECONDS = 3.0
@@ -69,7 +69,7 @@ def verify_report(
 
 def time_report(api: Api, query: str) -> float:
     started = time.monotonic()
-    status, text = api.exchange("GET", f"/api/v1/reports?{query}&format=html")
+    status, text = api.raw_request("GET", f"/api/v1/reports?{query}&format=html")
     assert status == 200, text
     return time.monotonic() - started
 
@@ -94,7 +94,7 @@ def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
         end = (now - 7 * HOUR) // DAY * DAY - HOUR
         start = end - options.days * DAY
         copy_history(
-            installation.folder / "control-plane.db", [at // DAY for at in (start, end, now)]
+            installation.directory / "control-plane.db", [at // DAY for at in (start, end, now)]
         )
 
         # No agent runs, so a scheduler would open an incident for every monitor.
@@ -102,7 +102,11 @@ def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
         api.log_in()
         for name, until in ("a month that is over", end), ("a month until now", now):
             query = urlencode(
-                {"from": to_text(start), "to": to_text(until), "time_zone": "Europe/Berlin"}
+                {
+                    "from": format_timestamp(start),
+                    "to": format_timestamp(until),
+                    "time_zone": "Europe/Berlin",
+                }
             )
             times = [time_report(api, query) for _ in range(RUNS)]
             verify_report(api, checks, query, (start, until), monitor_count)

@@ -5,8 +5,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from harness.clock import Broken, sleep, wait_for
-from harness.limits import REGIONS, START_DEADLINE
+from harness.clock import HarnessError, sleep, wait_for
+from harness.limits import REGIONS, START_TIMEOUT
 
 from .database import query_int
 from .large_installation import large_installation
@@ -31,14 +31,14 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         wait_for(
             "results of all regions",
             lambda: query_int(installation, count_series_sql) >= monitor_count * len(REGIONS),
-            START_DEADLINE,
+            START_TIMEOUT,
         )
-        wait_for("the first records", lambda: is_steady_state(installation), START_DEADLINE)
+        wait_for("the first records", lambda: is_steady_state(installation), START_TIMEOUT)
 
         response = installation.api.call("POST", "api-tokens", {"name": "k6", "role": "viewer"})
         token = response["token"]
-        summary = installation.folder / "k6.json"
-        environment = {"PATH": os.environ["PATH"], "HOME": str(installation.folder)}
+        summary = installation.directory / "k6.json"
+        environment = {"PATH": os.environ["PATH"], "HOME": str(installation.directory)}
         environment |= {
             "HYPERVERGE_URL": f"http://{installation.api.address}",
             "HYPERVERGE_TOKEN": token,
@@ -57,7 +57,7 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         ).returncode
 
         if status not in (0, THRESHOLD_EXIT_CODE):
-            raise Broken(f"k6 ended with status {status}")
+            raise HarnessError(f"k6 ended with status {status}")
         installation.require_alive()
         metrics = json.loads(summary.read_text())["metrics"]
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from urllib.parse import urlencode
 
 from harness.api import Api
-from harness.clock import sleep, to_text
+from harness.clock import format_timestamp, sleep
 
 # These endpoints report on the database itself, or redirect to an SSO provider.
 SKIPPED_PATHS = ("capacity", "auth/oidc/begin", "auth/oidc/callback")
@@ -25,7 +25,11 @@ MAX_ITEMS_PER_COLLECTION = 50
 
 def readable_paths(api: Api, start: float, end: float) -> Iterator[str]:
     """Yields each path with its query, expanding `{id}` for the first items of each collection."""
-    time_parameters = {"from": to_text(start), "to": to_text(end), "at": to_text(end)}
+    time_parameters = {
+        "from": format_timestamp(start),
+        "to": format_timestamp(end),
+        "at": format_timestamp(end),
+    }
     for path, operations in api.call("GET", "openapi.json")["paths"].items():
         if (
             "get" not in operations
@@ -51,7 +55,7 @@ def readable_paths(api: Api, start: float, end: float) -> Iterator[str]:
 
 def normalised_response(api: Api, path: str) -> str:
     """Returns the status and body as text, without the values that change between requests."""
-    while (response := api.exchange("GET", path))[0] == 429:
+    while (response := api.raw_request("GET", path))[0] == 429:
         sleep(1)
     status = response[0]
     text = response[1].decode()

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from harness.clock import Broken
+from harness.clock import HarnessError
 
 from .large_installation import large_installation
 from .usage import server_cpu_seconds, time_request
@@ -40,8 +40,8 @@ def measure(bin_dir: Path, postgres_url: str | None, count: int) -> dict[str, Ap
         ]
 
         def require_ok(path: str) -> None:
-            if not api.accepts(path):
-                raise Broken(f"{path} is refused")
+            if not api.responds_ok(path):
+                raise HarnessError(f"{path} is refused")
 
         def measure_apply(
             resource_count: int, expected_changes: int, dry_run: bool = False

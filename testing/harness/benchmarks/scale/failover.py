@@ -12,9 +12,9 @@ from math import ceil
 from pathlib import Path
 from random import Random
 
-from harness.alerting import Alerting
-from harness.clock import Broken, sleep, sleep_until, wait_for
-from harness.limits import REGIONS, SETTLE_DEADLINE, START_DEADLINE
+from harness.alerting import AlertReceivers
+from harness.clock import HarnessError, sleep, sleep_until, wait_for
+from harness.limits import REGIONS, SETTLE_TIMEOUT, START_TIMEOUT
 from harness.postgres_pair import PostgresPair, postgres_pair
 from harness.programs import ControlPlane
 from harness.spans import Span
@@ -73,7 +73,7 @@ def inject_failures(
             victim.start()
 
         wait_for(
-            "all replicas", lambda: all(replica.is_ready() for replica in replicas), START_DEADLINE
+            "all replicas", lambda: all(replica.is_ready() for replica in replicas), START_TIMEOUT
         )
         if event in failover_steps:
             print(
@@ -103,7 +103,7 @@ def wait_for_backlog(test_round: Round) -> None:
         + (SELECT count(*) FROM outdated_records WHERE from_at < {end})"""
     while (
         query_int(test_round.installation, backlog_sql)
-        and time.time() < test_round.span.end + SETTLE_DEADLINE
+        and time.time() < test_round.span.end + SETTLE_TIMEOUT
     ):
         sleep(1)
     print(
@@ -114,7 +114,7 @@ def wait_for_backlog(test_round: Round) -> None:
 
 def compare_with_truth(test_round: Round) -> Iterator[str]:
     wait_for_backlog(test_round)
-    test_round.poll_until_correct(list(test_round.monitors), SETTLE_DEADLINE)
+    test_round.poll_until_correct(list(test_round.monitors), SETTLE_TIMEOUT)
     comparisons = test_round.comparisons.values()
     failing = [comparison for comparison in comparisons if comparison.problems]
     for comparison in failing[:MAX_PRINTED_FAILURES]:
@@ -127,7 +127,7 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
         for outage in comparison.truth.outages
     )
     error = max(
-        max_downtime_error(comparison.truth, comparison.answers) for comparison in comparisons
+        max_downtime_error(comparison.truth, comparison.observations) for comparison in comparisons
     )
     print(f"{faults} outages, {len(test_round.installation.notifications)} notifications")
     print(f"the largest error of a down time is {error:.2f} intervals", flush=True)
@@ -151,11 +151,11 @@ def find_missed_goals(test_round: Round) -> list[str]:
     installation = test_round.installation
     missed = list(compare_with_truth(test_round))
     # A delivery that a killed replica had claimed is retried only after its lease expires.
-    with suppress(Broken):
+    with suppress(HarnessError):
         wait_for(
             "the deliveries",
             lambda: not any(ledger.compare_deliveries(installation)),
-            SETTLE_DEADLINE,
+            SETTLE_TIMEOUT,
         )
     missed += ledger.compare_deliveries(installation)
     for agent in installation.agents.values():
@@ -168,7 +168,7 @@ def run(
 ) -> list[str]:
     """Runs the benchmark, and returns a description of each missed goal."""
     with postgres_pair() as pair, large_installation(bin_dir, pair.url, REGIONS) as installation:
-        alerting = Alerting(installation)
+        alerting = AlertReceivers(installation)
         replicas = start_replicas(installation, replica_count)
         for agent in installation.agents.values():
             ledger.log_acknowledgements(agent)
@@ -186,7 +186,7 @@ def run(
         wait_for(
             "the first checks",
             lambda: all(monitor.is_warmed_up() for monitor in test_round.monitors),
-            START_DEADLINE,
+            START_TIMEOUT,
         )
         inject_failures(test_round, replicas, pair, kills, failovers)
         return find_missed_goals(test_round)

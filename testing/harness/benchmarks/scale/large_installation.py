@@ -32,7 +32,7 @@ def start_replicas(
         "link.advertise": [installation.address, *replica_addresses],
         **(settings or {}),
     }
-    with installation.control_plane_absent(kill=False):
+    with installation.control_plane_stopped(kill=False):
         installation.control_plane.configure(shared_settings)
 
     replicas = [

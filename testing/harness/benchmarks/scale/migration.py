@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from harness.alerting import Alerting
+from harness.alerting import AlertReceivers
 from harness.benchmarks.generated_history import (
     DAY,
     create_monitors,
@@ -19,10 +19,10 @@ from harness.benchmarks.generated_history import (
     random_history_plan,
 )
 from harness.benchmarks.history_copy import copy_history
-from harness.clock import to_text, wait_for
+from harness.clock import format_timestamp, wait_for
 from harness.database import query, scratch_database
 from harness.installation import Installation
-from harness.limits import REGIONS, START_DEADLINE
+from harness.limits import REGIONS, START_TIMEOUT
 
 from .api_snapshot import normalised_response, readable_paths
 from .large_installation import large_installation
@@ -78,7 +78,7 @@ def create_sample_resources(installation: Installation) -> str:
         {
             "comment": "\\N 'ü' €",
             "matchers": {"monitors": ["job"]},
-            "ends_at": to_text(time.time() + DAY),
+            "ends_at": format_timestamp(time.time() + DAY),
         },
     )
 
@@ -88,7 +88,7 @@ def create_sample_resources(installation: Installation) -> str:
     api.create("status-pages", {"name": "shop", "title": "Shop"})
 
     ping_path = str(urlsplit(api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"]).path)
-    assert api.accepts(ping_path)
+    assert api.responds_ok(ping_path)
     return ping_path
 
 
@@ -118,7 +118,7 @@ def check_works_after_migration(installation: Installation, ping_path: str) -> N
 
     installation.control_plane.start_and_wait()
     installation.api.log_in()
-    assert installation.api.accepts(ping_path)
+    assert installation.api.responds_ok(ping_path)
     installation.agents[REGIONS[0]].start()
     installation.enrol_agent("new").start()
 
@@ -140,7 +140,7 @@ def check_works_after_migration(installation: Installation, ping_path: str) -> N
             len({result["region"] for result in installation.api.items("monitors/new/results")})
             == 2
         ),
-        START_DEADLINE,
+        START_TIMEOUT,
     )
 
 
@@ -153,12 +153,12 @@ def run(
         large_installation(bin_dir, None, REGIONS) as installation,
     ):
         control_plane = installation.control_plane
-        file = installation.folder / "control-plane.db"
+        file = installation.directory / "control-plane.db"
         migrate_arguments = ("migrate-to", url)
         sqlite_settings = {"database.url": f"sqlite://{file}"}
         postgres_settings = {"database.url": url}
         # Creates channels with secrets, which the migration must preserve.
-        Alerting(installation)
+        AlertReceivers(installation)
 
         plan = random_history_plan(monitor_count, REGIONS, days)
         create_monitors(installation, plan, interval)

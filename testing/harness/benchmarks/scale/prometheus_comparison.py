@@ -12,10 +12,10 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from harness.addresses import free_address, listens
-from harness.clock import Broken, sleep, wait_for
+from harness.addresses import free_address, is_listening
+from harness.clock import HarnessError, sleep, wait_for
 from harness.installation import Installation
-from harness.limits import REGIONS, START_DEADLINE
+from harness.limits import REGIONS, START_TIMEOUT
 
 from .large_installation import large_installation
 from .storm import (
@@ -81,7 +81,7 @@ def prometheus_stack(
         notifications.append(body)
         return 200
 
-    directory = installation.folder
+    directory = installation.directory
     webhook = (
         f"http://{installation.servers.listen(next(installation.target_hosts), receive_webhook)}/"
     )
@@ -113,7 +113,7 @@ def prometheus_stack(
             )
             stack.callback(process.kill)
             pids.append(process.pid)
-        wait_for("the peer", lambda: all(map(listens, commands)), START_DEADLINE)
+        wait_for("the peer", lambda: all(map(is_listening, commands)), START_TIMEOUT)
         # This is how Linux encodes a process's CPU clock ID. See clock_getcpuclockid(3).
         yield lambda: sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
@@ -134,14 +134,14 @@ def measure(
 
     sleep(interval + WARM_UP_SECONDS)
     steady_cores = measure_cores(interval)
-    (installation.folder / "odd").touch()
+    (installation.directory / "odd").touch()
     outage_cores = measure_cores(2 * MEASUREMENT_SECONDS)
-    (installation.folder / "odd").unlink()
+    (installation.directory / "odd").unlink()
 
     if not any(b"odd" in notification for notification in notifications) or any(
         b"even-" in notification or b"/even/" in notification for notification in notifications
     ):
-        raise Broken(f"{name} does not notify of exactly the failing half")
+        raise HarnessError(f"{name} does not notify of exactly the failing half")
     print(f"{name}: {steady_cores:.3f} cores at rest, {outage_cores:.3f} in the outage", flush=True)
     return [steady_cores, outage_cores]
 

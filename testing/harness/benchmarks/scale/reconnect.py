@@ -12,9 +12,9 @@ from itertools import count as count_up
 from math import ceil, inf
 from pathlib import Path
 
-from harness.clock import Broken, sleep
+from harness.clock import HarnessError, sleep
 from harness.installation import Installation
-from harness.limits import START_DEADLINE
+from harness.limits import START_TIMEOUT
 
 from .database import query_int
 from .large_installation import large_installation
@@ -52,7 +52,7 @@ RECOVERY_STAGES = {
 
 def start_agents(installation: Installation, state_root: Path, count: int) -> None:
     tokens = [
-        installation.token(f"region-{region}", uses=count)
+        installation.create_enrolment_token(f"region-{region}", uses=count)
         for region in range(min(count, REGION_COUNT))
     ]
 
@@ -88,7 +88,7 @@ def time_stages(
         }
         elapsed = time.time() - since
         reached |= {name: elapsed for name in waiting if counts[name] == len(installation.agents)}
-        if inf not in reached.values() or elapsed > START_DEADLINE:
+        if inf not in reached.values() or elapsed > START_TIMEOUT:
             break
 
         if poll % POLLS_PER_PROGRESS_LINE == 0:
@@ -103,7 +103,7 @@ def time_stages(
 
 def wait_for_stage(installation: Installation, stage: str, sql: str) -> None:
     if time_stages(installation, {stage: sql}, time.time())[stage] == inf:
-        raise Broken(f"not all agents {stage}")
+        raise HarnessError(f"not all agents {stage}")
 
 
 def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int) -> list[str]:
@@ -142,7 +142,7 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
             if query_int(installation, AGENTS_WITH_MONITORS_SQL) == agent_count:
                 break
         else:
-            raise Broken("an agent gets no monitor")
+            raise HarnessError("an agent gets no monitor")
 
         print(
             f"{len(installation.api.items('monitors'))} monitors in each region, "
@@ -150,7 +150,7 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
             flush=True,
         )
 
-        with installation.control_plane_absent(kill=False):
+        with installation.control_plane_stopped(kill=False):
             sleep(DOWNTIME_SECONDS)
             restarted_at = time.time()
         before = server_cpu_seconds(installation, postgres_url)

@@ -9,7 +9,7 @@ from pathlib import Path
 from harness.addresses import free_address
 from harness.clock import wait_for
 from harness.installation import Installation
-from harness.limits import REGIONS, START_DEADLINE
+from harness.limits import REGIONS, START_TIMEOUT
 
 from .database import query_int
 from .large_installation import large_installation, start_replicas
@@ -39,7 +39,7 @@ def nginx_targets(installation: Installation) -> Iterator[list[str]]:
     addresses = [
         free_address(next(installation.target_hosts)) for _ in range(TARGET_HOST_COUNT + 2)
     ]
-    directory = installation.folder
+    directory = installation.directory
     listen = "".join(f"listen {address} backlog=4096;" for address in addresses)
     temp_paths = "".join(
         f"{kind}_temp_path {directory}/nginx;"
@@ -52,7 +52,7 @@ def nginx_targets(installation: Installation) -> Iterator[list[str]]:
 
     with subprocess.Popen(["nginx", "-e", "stderr", "-c", directory / "nginx.conf"]) as nginx:
         try:
-            wait_for("nginx", (directory / "nginx.pid").exists, START_DEADLINE)
+            wait_for("nginx", (directory / "nginx.pid").exists, START_TIMEOUT)
             yield addresses
         finally:
             nginx.terminate()
@@ -162,7 +162,7 @@ def warm_up(meter: PhaseMeter, interval: int) -> None:
     meter.measure_phase("all regions begin", WARM_UP_SECONDS, simulate_user=False)
     meter.measure_phase(
         "first records",
-        max(START_DEADLINE, 2 * interval),
+        max(START_TIMEOUT, 2 * interval),
         simulate_user=False,
         until=lambda: is_steady_state(meter.installation),
         poll_interval=2,
@@ -190,10 +190,10 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
     installation = meter.installation
     steady_state = meter.measure_phase("rest", MEASUREMENT_SECONDS, simulate_user=False)
 
-    (installation.folder / "odd").touch()
+    (installation.directory / "odd").touch()
     onset = meter.measure_phase("outage begins", interval + 15)
 
-    (installation.folder / "unrelated").touch()
+    (installation.directory / "unrelated").touch()
     unrelated_alert = meter.measure_phase(
         "unrelated alert", 100, simulate_user=False, until=lambda: was_notified(meter, "unrelated")
     )
@@ -210,7 +210,7 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
     down_count = query_int(installation, DOWN_MONITORS_SQL)
 
     for name in ("odd", "unrelated"):
-        (installation.folder / name).unlink()
+        (installation.directory / name).unlink()
     recovery = meter.measure_phase(
         "recovery", 3 * interval + 30, until=lambda: all_incidents_resolved(installation)
     )

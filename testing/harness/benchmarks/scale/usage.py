@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from harness.clock import Broken
+from harness.clock import HarnessError
 from harness.database import query
 from harness.installation import Installation
 from harness.programs import Program
@@ -17,7 +17,7 @@ def time_request(request: Callable[[], object]) -> float:
     started = time.monotonic()
     try:
         request()
-    except (OSError, Broken) as error:
+    except (OSError, HarnessError) as error:
         print(f"a request failed: {str(error)[-200:]}", flush=True)
         return float("inf")
     return time.monotonic() - started

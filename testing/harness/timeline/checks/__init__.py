@@ -6,12 +6,12 @@ round repeats the checks until they all pass or its deadline expires.
 
 from collections.abc import Callable, Iterator, Mapping
 
-from harness.answers import Answers
+from harness.responses import Observations
 
 from ..truth import GroundTruth
 from . import history, incidents, notifications, reports, status_page
 
-Check = Callable[[GroundTruth, Answers], Iterator[str]]
+Check = Callable[[GroundTruth, Observations], Iterator[str]]
 
 CHECKS: Mapping[str, Check] = {
     "history": history.check_state_durations,
@@ -33,5 +33,7 @@ CHECKS: Mapping[str, Check] = {
 }
 
 
-def find_problems(truth: GroundTruth, answers: Answers) -> list[tuple[str, str]]:
-    return [(name, problem) for name, check in CHECKS.items() for problem in check(truth, answers)]
+def find_problems(truth: GroundTruth, observations: Observations) -> list[tuple[str, str]]:
+    return [
+        (name, problem) for name, check in CHECKS.items() for problem in check(truth, observations)
+    ]

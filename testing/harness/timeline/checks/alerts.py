@@ -4,20 +4,22 @@ from collections.abc import Iterator, Sequence
 from math import inf
 
 from harness.alerting import ALERTMANAGER_POLL_INTERVAL, SERVICES, Alert
-from harness.answers import Answers
+from harness.responses import Observations
 
 from ..truth import DELIVERY_DELAY, GroundTruth
 from .incidents import matching_incidents
 from .notifications import OPENED, RESOLVED
 
 
-def find_problems(truth: GroundTruth, answers: Answers, alerts: Sequence[Alert]) -> Iterator[str]:
+def find_problems(
+    truth: GroundTruth, observations: Observations, alerts: Sequence[Alert]
+) -> Iterator[str]:
     """Checks the team's alerts against the webhook notifications, which are verified separately."""
     for outage in truth.outages:
-        for incident in matching_incidents(outage, answers):
+        for incident in matching_incidents(outage, observations):
             ungrouped = [
                 notification
-                for notification in answers.notifications
+                for notification in observations.notifications
                 if notification.incident == incident.id and not notification.group
             ]
             opened_at = min(
@@ -55,13 +57,13 @@ def find_problems(truth: GroundTruth, answers: Answers, alerts: Sequence[Alert])
                 ):
                     yield (
                         f"{service} held no critical alert for the outage from "
-                        f"{outage.span.text(truth.span.start)}"
+                        f"{outage.span.describe(truth.span.start)}"
                     )
 
     resolved_ids = {
         incident.id
-        for incident in answers.incidents
-        if incident.is_resolved and incident.group not in answers.open_groups
+        for incident in observations.incidents
+        if incident.is_resolved and incident.group not in observations.open_groups
     }
     for alert in alerts:
         if alert.incident in resolved_ids and alert.closed_at == inf:

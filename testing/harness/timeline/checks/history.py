@@ -2,40 +2,40 @@
 
 from collections.abc import Iterator
 
-from harness.answers import Answers
-from harness.spans import State, time_in
+from harness.responses import Observations
+from harness.spans import State, time_in_state
 
 from ..truth import GroundTruth
 
 COMPARED_STATES: tuple[State, ...] = ("down", "degraded", "unknown", "maintenance", "up")
 
 
-def check_state_durations(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    for section in answers.history:
+def check_state_durations(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    for section in observations.history:
         for state in COMPARED_STATES:
-            expected = time_in(state, truth.history, section.span)
+            expected = time_in_state(state, truth.history, section.span)
             reported = section.seconds[state]
             if expected.error(reported) > truth.tolerance:
                 yield (
-                    f"{section.span.text(truth.span.start)} has {reported:.1f} s {state} "
+                    f"{section.span.describe(truth.span.start)} has {reported:.1f} s {state} "
                     f"instead of {expected}"
                 )
 
 
-def check_no_spurious_state(truth: GroundTruth, answers: Answers) -> Iterator[str]:
+def check_no_spurious_state(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     """Reports any time in a state that never occurred, even if it is within the tolerance."""
     strict_states: tuple[State, ...] = ("down", "up", "maintenance")
     for state in strict_states:
-        reported = sum(section.seconds[state] for section in answers.history)
-        occurred = time_in(state, [*truth.verdicts, *truth.history], truth.span).most > 0
+        reported = sum(section.seconds[state] for section in observations.history)
+        occurred = time_in_state(state, [*truth.verdicts, *truth.history], truth.span).upper > 0
         if not occurred and reported > truth.stalled_seconds:
             yield f"history has {reported:.1f} s {state}, which the monitor never was"
 
 
-def max_downtime_error(truth: GroundTruth, answers: Answers) -> float:
+def max_downtime_error(truth: GroundTruth, observations: Observations) -> float:
     """Returns the largest error in the reported downtime, measured in check intervals."""
     errors = [
-        time_in("down", truth.history, section.span).error(section.seconds["down"])
-        for section in answers.history
+        time_in_state("down", truth.history, section.span).error(section.seconds["down"])
+        for section in observations.history
     ]
     return max(errors, default=0.0) / truth.interval

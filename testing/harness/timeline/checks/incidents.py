@@ -2,17 +2,17 @@
 
 from collections.abc import Iterator
 
-from harness.answers import Answers, Incident
-from harness.spans import time_in
+from harness.responses import Incident, Observations
+from harness.spans import time_in_state
 
 from ..limits import CONSISTENCY_TOLERANCE
 from ..truth import DELIVERY_DELAY, GroundTruth, Outage
 
 
-def matching_incidents(outage: Outage, answers: Answers) -> list[Incident]:
+def matching_incidents(outage: Outage, observations: Observations) -> list[Incident]:
     return [
         incident
-        for incident in answers.incidents
+        for incident in observations.incidents
         if incident.verdict == "down" and incident.span.overlap(outage.span) > 0
     ]
 
@@ -29,10 +29,10 @@ def closing_delay(truth: GroundTruth, incident: Incident) -> float:
     return 0.0 if incident.has_recovered_at else recovery_seconds + DELIVERY_DELAY
 
 
-def check_one_incident_per_outage(truth: GroundTruth, answers: Answers) -> Iterator[str]:
+def check_one_incident_per_outage(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     for outage in truth.outages:
-        incidents = matching_incidents(outage, answers)
-        name = f"the outage from {outage.span.text(truth.span.start)}"
+        incidents = matching_incidents(outage, observations)
+        name = f"the outage from {outage.span.describe(truth.span.start)}"
         if not incidents and outage.requires_incident:
             yield f"{name} has no incident"
         if not incidents or not outage.has_clear_bounds:
@@ -50,30 +50,32 @@ def check_one_incident_per_outage(truth: GroundTruth, answers: Answers) -> Itera
             )
 
 
-def check_no_spurious_incident(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    for incident in answers.incidents:
+def check_no_spurious_incident(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    for incident in observations.incidents:
         tolerance_span = incident.span.widened(truth.tolerance)
         if incident.verdict == "down" and not any(
             tolerance_span.overlap(outage.span) for outage in truth.outages
         ):
             yield (
                 "the monitor was not down during the incident from "
-                f"{incident.span.text(truth.span.start)}"
+                f"{incident.span.describe(truth.span.start)}"
             )
 
 
-def check_duration_matches_history(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    for section in answers.history:
+def check_duration_matches_history(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    for section in observations.history:
         outages = [
             outage
             for outage in truth.outages
             if outage.span.widened(truth.interval).overlap(section.span)
         ]
-        incidents_by_outage = [matching_incidents(outage, answers) for outage in outages]
+        incidents_by_outage = [matching_incidents(outage, observations) for outage in outages]
         is_comparable = all(
             outage.has_clear_bounds
             and section.span.covers(outage.span.widened(truth.interval))
-            and time_in("maintenance", truth.history, outage.span.widened(truth.tolerance)).most
+            and time_in_state(
+                "maintenance", truth.history, outage.span.widened(truth.tolerance)
+            ).upper
             == 0
             and [incident.is_resolved for incident in incidents] == [True]
             for outage, incidents in zip(outages, incidents_by_outage)
@@ -86,6 +88,6 @@ def check_duration_matches_history(truth: GroundTruth, answers: Answers) -> Iter
                 closing_delay(truth, incident) for [incident] in incidents_by_outage
             ):
                 yield (
-                    f"{section.span.text(truth.span.start)} has {down:.2f} s down, "
+                    f"{section.span.describe(truth.span.start)} has {down:.2f} s down, "
                     f"and incidents of {length:.2f} s"
                 )

@@ -3,9 +3,9 @@
 import re
 from collections.abc import Iterator
 
-from harness.answers import Answers, Incident
 from harness.limits import GROUP_WAIT
-from harness.spans import Span, time_in
+from harness.responses import Incident, Observations
+from harness.spans import Span, time_in_state
 
 from ..limits import CONSISTENCY_TOLERANCE, MIN_NOTIFIED_OUTAGE
 from ..truth import DELIVERY_DELAY, GroundTruth, Outage
@@ -22,18 +22,20 @@ BELOW_QUORUM_MESSAGE = re.compile(
 VALID_SEQUENCES = ([(OPENED, False), (RESOLVED, False)], [(RESOLVED, True)])
 
 
-def check_each_outage_notified_once(truth: GroundTruth, answers: Answers) -> Iterator[str]:
+def check_each_outage_notified_once(
+    truth: GroundTruth, observations: Observations
+) -> Iterator[str]:
     for outage in truth.outages:
-        incidents = matching_incidents(outage, answers)
+        incidents = matching_incidents(outage, observations)
         if outage.has_clear_bounds and len(incidents) == 1:
-            for problem in check_outage_notifications(truth, outage, incidents[0], answers):
-                yield f"the outage from {outage.span.text(truth.span.start)} {problem}"
+            for problem in check_outage_notifications(truth, outage, incidents[0], observations):
+                yield f"the outage from {outage.span.describe(truth.span.start)} {problem}"
 
 
 def check_outage_notifications(
-    truth: GroundTruth, outage: Outage, incident: Incident, answers: Answers
+    truth: GroundTruth, outage: Outage, incident: Incident, observations: Observations
 ) -> Iterator[str]:
-    received = answers.notifications
+    received = observations.notifications
     for_incident = [
         notification
         for notification in received
@@ -61,13 +63,13 @@ def check_outage_notifications(
         if (
             outage.requires_incident
             and suppressed == {False}
-            and not was_alert_dropped(truth, outage, answers.timelines.get(incident.id, []))
+            and not was_alert_dropped(truth, outage, observations.timelines.get(incident.id, []))
         ):
             yield "is not notified"
     elif for_group or any(notification.group for notification in for_incident):
         # A group notification's times span all its members, so only check that the recovery was
         # sent.
-        is_due = suppressed == {False} and incident.group not in answers.open_groups
+        is_due = suppressed == {False} and incident.group not in observations.open_groups
         if is_due and not any(
             notification.type == RESOLVED for notification in [*for_incident, *for_group]
         ):
@@ -98,7 +100,7 @@ def check_outage_notifications(
 def was_alert_dropped(truth: GroundTruth, outage: Outage, timeline: list[str]) -> bool:
     """Returns whether the alert was dropped because the outage ended within the group wait."""
     is_short = (
-        outage.length.least
+        outage.length.lower
         < max(truth.interval, MIN_NOTIFIED_OUTAGE) + CONSISTENCY_TOLERANCE + truth.stalled_seconds
     )
     return (
@@ -117,8 +119,8 @@ def was_detected_late(truth: GroundTruth, outage: Outage) -> bool:
     )
 
 
-def check_no_spurious_notification(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    for notification in answers.notifications:
+def check_no_spurious_notification(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    for notification in observations.notifications:
         tolerance_span = notification.span.widened(truth.tolerance)
         if notification.group or notification.verdict == "unknown":
             continue
@@ -127,16 +129,16 @@ def check_no_spurious_notification(truth: GroundTruth, answers: Answers) -> Iter
             min(tolerance_span.end, notification.arrived_at),
         )
         if not any(
-            time_in(state, truth.verdicts, within).most > 0 for state in ("down", "degraded")
+            time_in_state(state, truth.verdicts, within).upper > 0 for state in ("down", "degraded")
         ):
-            yield f"nothing was wrong for the notification {notification.text(truth.span.start)}"
+            yield f"nothing was wrong for the notification {notification.describe(truth.span.start)}"
 
 
-def check_no_premature_recovery(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    for notification in answers.notifications:
+def check_no_premature_recovery(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    for notification in observations.notifications:
         if (
-            notification.is_all_clear
+            notification.is_recovery
             and not notification.group
             and not truth.log.had_success(Span(notification.span.start, notification.arrived_at))
         ):
-            yield f"no good check came before the all-clear {notification.text(truth.span.start)}"
+            yield f"no good check came before the all-clear {notification.describe(truth.span.start)}"

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from math import inf
 
-from harness.answers import Answers
-from harness.spans import Bounds, time_in
+from harness.responses import Observations
+from harness.spans import Bounds, time_in_state
 
 from ..limits import CONSISTENCY_TOLERANCE
 from ..truth import GroundTruth
@@ -26,25 +26,25 @@ def lost_seconds(truth: GroundTruth) -> float:
     return truth.log.revisions[-1].api_call.end - truth.installation.downtimes[0].start
 
 
-def check_state_durations(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    if not answers.report:
+def check_state_durations(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    if not observations.report:
         yield "the report lacks the monitor"
         return
-    if answers.report.is_deleted != truth.log.deleted:
+    if observations.report.is_deleted != truth.log.deleted:
         yield (
             "the report says that the monitor "
-            f"{'is deleted' if answers.report.is_deleted else 'exists'}"
+            f"{'is deleted' if observations.report.is_deleted else 'exists'}"
         )
 
-    seconds = answers.report.time.seconds
-    uptime = answers.report.time.uptime
+    seconds = observations.report.time.seconds
+    uptime = observations.report.time.uptime
     for state in COMPARED_STATES:
-        expected = time_in(state, truth.history, truth.span)
+        expected = time_in_state(state, truth.history, truth.span)
         reported = seconds[state]
         if exceeds_tolerance(truth, expected, reported):
             yield f"the report has {reported:.1f} s {state} instead of {expected}"
-        in_history = sum(section.seconds[state] for section in answers.history)
-        if answers.history and abs(reported - in_history) > CONSISTENCY_TOLERANCE:
+        in_history = sum(section.seconds[state] for section in observations.history)
+        if observations.history and abs(reported - in_history) > CONSISTENCY_TOLERANCE:
             yield f"the report has {reported:.2f} s {state}, and history {in_history:.2f} s"
 
     available_seconds = seconds["up"] + seconds["degraded"]
@@ -58,11 +58,11 @@ def check_state_durations(truth: GroundTruth, answers: Answers) -> Iterator[str]
         )
 
 
-def check_listed_outages(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    listed_outages = answers.report.outages if answers.report else []
+def check_listed_outages(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    listed_outages = observations.report.outages if observations.report else []
     for outage in truth.outages:
         matches = [span for span in listed_outages if span.overlap(outage.span)]
-        name = f"the outage from {outage.span.text(truth.span.start)}"
+        name = f"the outage from {outage.span.describe(truth.span.start)}"
         if not matches and outage.requires_incident:
             yield f"the report lacks {name}"
         if (
@@ -72,46 +72,46 @@ def check_listed_outages(truth: GroundTruth, answers: Answers) -> Iterator[str]:
         ):
             yield (
                 f"the report lists {name} as "
-                f"{', '.join(span.text(truth.span.start) for span in matches)}"
+                f"{', '.join(span.describe(truth.span.start) for span in matches)}"
             )
 
     for span in listed_outages:
         if not any(span.widened(truth.tolerance).overlap(outage.span) for outage in truth.outages):
             yield (
                 "the monitor was not down during the report's outage from "
-                f"{span.text(truth.span.start)}"
+                f"{span.describe(truth.span.start)}"
             )
 
 
-def check_slo_downtime(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    if not answers.report or answers.report.bad_seconds is None:
+def check_slo_downtime(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    if not observations.report or observations.report.bad_seconds is None:
         yield "the report lacks the monitor's objective"
         return
-    expected = time_in("down", truth.history, truth.span)
-    reported = answers.report.bad_seconds
+    expected = time_in_state("down", truth.history, truth.span)
+    reported = observations.report.bad_seconds
     if exceeds_tolerance(truth, expected, reported):
         yield f"the objective has {reported:.1f} s of bad time instead of {expected}"
-    if abs(reported - (down := answers.report.time.seconds["down"])) > CONSISTENCY_TOLERANCE:
+    if abs(reported - (down := observations.report.time.seconds["down"])) > CONSISTENCY_TOLERANCE:
         yield (
             f"the objective has {reported:.2f} s of bad time, "
             f"and its monitor was down for {down:.2f} s"
         )
 
 
-def check_paused_slo_not_met(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    if answers.objective == "met" and not truth.log.revisions[-1].settings.enabled:
+def check_paused_slo_not_met(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    if observations.objective == "met" and not truth.log.revisions[-1].settings.enabled:
         yield "the objective is met, although nobody checks its monitor"
 
 
-def check_emailed_report(truth: GroundTruth, answers: Answers) -> Iterator[str]:
+def check_emailed_report(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     """Allows missing results after a restart, because an email can't be corrected later."""
-    if not answers.mailed:
+    if not observations.emailed_report:
         return
     may_lack_results = truth.installation.downtimes or truth.installation.agent_stops
     for state in COMPARED_STATES:
-        expected = time_in(state, truth.history, truth.span)
-        reported = answers.mailed.seconds[state]
+        expected = time_in_state(state, truth.history, truth.span)
+        reported = observations.emailed_report.seconds[state]
         if may_lack_results:
-            expected = Bounds(0, inf if state == "unknown" else expected.most)
+            expected = Bounds(0, inf if state == "unknown" else expected.upper)
         if exceeds_tolerance(truth, expected, reported):
             yield f"the mailed report has {reported:.1f} s {state} instead of {expected}"

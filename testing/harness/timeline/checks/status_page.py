@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from math import inf
 
-from harness.answers import Answers
+from harness.responses import Observations
 from harness.spans import Span
 
 from ..limits import CONSISTENCY_TOLERANCE
@@ -17,8 +17,8 @@ def is_down(truth: GroundTruth, at: float) -> bool:
     return any(track.at(at) == "down" for track in truth.history)
 
 
-def check_uptime_matches_history(truth: GroundTruth, answers: Answers) -> Iterator[str]:
-    view = answers.page
+def check_uptime_matches_history(truth: GroundTruth, observations: Observations) -> Iterator[str]:
+    view = observations.page
     if view is None or view.history is None:
         return
     shown = view.part.uptime
@@ -37,9 +37,9 @@ def check_uptime_matches_history(truth: GroundTruth, answers: Answers) -> Iterat
         yield f"the page shows an uptime of {shown}, and history {recorded}"
 
 
-def check_current_state(truth: GroundTruth, answers: Answers) -> Iterator[str]:
+def check_current_state(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     """Checks the page after the round, when all targets are healthy and maintenance has ended."""
-    view = answers.page
+    view = observations.page
     if view is None:
         return
     if view.page.at < truth.span.end:
@@ -56,10 +56,12 @@ def check_current_state(truth: GroundTruth, answers: Answers) -> Iterator[str]:
             yield f"the page says {view.page.headline!r}, although all parts are up"
 
 
-def check_up_requires_passing_check(truth: GroundTruth, answers: Answers) -> Iterator[str]:
+def check_up_requires_passing_check(
+    truth: GroundTruth, observations: Observations
+) -> Iterator[str]:
     if (
-        answers.page
-        and answers.page.part.state == "up"
-        and not truth.log.had_success(Span(-inf, answers.page.page.at))
+        observations.page
+        and observations.page.part.state == "up"
+        and not truth.log.had_success(Span(-inf, observations.page.page.at))
     ):
         yield "the part is up, although its monitor never was"

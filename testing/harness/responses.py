@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import Any
 
-from .clock import from_text
+from .clock import parse_timestamp
 from .spans import Span, State
 
 STATES: tuple[State, ...] = ("up", "degraded", "down", "unknown", "maintenance")
@@ -17,7 +17,7 @@ def outage_span(fields: Any) -> Span:
     Older releases don't send `recovered_at`.
     """
     end = fields.get("recovered_at") or fields.get("resolved_at")
-    return Span(from_text(fields["started_at"]), from_text(end) if end else inf)
+    return Span(parse_timestamp(fields["started_at"]), parse_timestamp(end) if end else inf)
 
 
 @dataclass(frozen=True)
@@ -30,11 +30,11 @@ class History:
     def parse(time: Any, span: Span) -> "History":
         return History(span, {state: time[state] for state in STATES}, time["uptime"])
 
-    def text(self, origin: float) -> str:
+    def describe(self, origin: float) -> str:
         seconds = ", ".join(
             f"{state} {duration:.1f}" for state, duration in self.seconds.items() if duration
         )
-        return f"{self.span.text(origin)}: {seconds or 'nothing'}"
+        return f"{self.span.describe(origin)}: {seconds or 'nothing'}"
 
 
 @dataclass(frozen=True)
@@ -64,12 +64,10 @@ class Incident:
             summary=item["summary"],
         )
 
-    def text(self, origin: float) -> str:
+    def describe(self, origin: float) -> str:
         state = "resolved" if self.is_resolved else "open"
         grouped = ", in a group" if self.group else ""
-        return (
-            f"{self.span.text(origin)}: {self.verdict}, {state}{grouped}, {self.id}: {self.summary}"
-        )
+        return f"{self.span.describe(origin)}: {self.verdict}, {state}{grouped}, {self.id}: {self.summary}"
 
 
 @dataclass(frozen=True)
@@ -86,7 +84,7 @@ class Notification:
     members: frozenset[str]
     summary: str
     # Whether this is a recovery notification. Older releases only indicate that in the summary.
-    is_all_clear: bool
+    is_recovery: bool
 
     @staticmethod
     def parse(body: Any, arrived_at: float) -> "Notification":
@@ -107,49 +105,49 @@ class Notification:
                 if not member.get("is_context")
             ),
             summary=data["summary"],
-            is_all_clear=data["end"]["kind"] == "recovered"
+            is_recovery=data["end"]["kind"] == "recovered"
             if data.get("end")
             else " is up again" in data["summary"],
         )
 
-    def text(self, origin: float) -> str:
+    def describe(self, origin: float) -> str:
         remarks = (" with its opening" if self.opening_included else "") + (
             " of a group" if self.group else ""
         )
         return (
             f"at {self.arrived_at - origin:.1f} {self.type}{remarks}, "
-            f"{self.span.text(origin)}: {self.summary}"
+            f"{self.span.describe(origin)}: {self.summary}"
         )
 
 
 @dataclass(frozen=True)
-class Part:
+class PageComponent:
     state: str
     uptime: float | None
 
 
 @dataclass(frozen=True)
-class Page:
+class StatusPage:
     at: float
     headline: str
-    parts: Mapping[str, Part]
+    parts: Mapping[str, PageComponent]
 
     @staticmethod
-    def parse(body: Any) -> "Page":
+    def parse(body: Any) -> "StatusPage":
         parts = {
-            part["name"]: Part(part["state"], part["uptime"])
+            part["name"]: PageComponent(part["state"], part["uptime"])
             for group in body["groups"]
             for part in group["parts"]
         }
-        return Page(from_text(body["at"]), body["headline"], parts)
+        return StatusPage(parse_timestamp(body["at"]), body["headline"], parts)
 
 
 @dataclass(frozen=True)
 class PageView:
     """A monitor's status page component, and its history up to when the page was generated."""
 
-    page: Page
-    part: Part
+    page: StatusPage
+    part: PageComponent
     history: History | None
 
 
@@ -165,8 +163,8 @@ class ReportedMonitor:
     def parse(row: Any, report: Any, span: Span) -> "ReportedMonitor":
         outages = [
             Span(
-                from_text(outage["started_at"]),
-                from_text(outage["ended_at"]) if outage["ended_at"] else inf,
+                parse_timestamp(outage["started_at"]),
+                parse_timestamp(outage["ended_at"]) if outage["ended_at"] else inf,
             )
             for outage in report["outages"]
             if outage["monitor"] == row["name"]
@@ -186,15 +184,13 @@ class ReportedMonitor:
             bad_seconds,
         )
 
-    def text(self, origin: float) -> str:
-        outages = ", ".join(outage.text(origin) for outage in self.outages)
-        return (
-            f"{self.time.text(origin)}; outages: {outages or 'none'}; bad time: {self.bad_seconds}"
-        )
+    def describe(self, origin: float) -> str:
+        outages = ", ".join(outage.describe(origin) for outage in self.outages)
+        return f"{self.time.describe(origin)}; outages: {outages or 'none'}; bad time: {self.bad_seconds}"
 
 
 @dataclass(frozen=True)
-class Answers:
+class Observations:
     """Everything that HyperVerge reports about one monitor in one timeline round."""
 
     # One entry per section of the round. Empty if the monitor was deleted.
@@ -212,4 +208,4 @@ class Answers:
     # The current status of the monitor's SLO.
     objective: str | None
     # The monitor's row in the emailed report, or `None` until the email arrives.
-    mailed: History | None
+    emailed_report: History | None
