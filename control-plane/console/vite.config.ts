@@ -1,11 +1,11 @@
 import { defineConfig } from "vite";
-import { manual } from "./src/manual/plugin.ts";
+import { manualPlugin } from "./src/manual/plugin.ts";
 
 // `npx vite` shows changes at once, beside a control plane that runs on its usual port.
 export default defineConfig({
   // The control plane adds the path of its public_url.
   base: "./",
-  plugins: [manual()],
+  plugins: [manualPlugin()],
   build: { target: "es2023", assetsInlineLimit: 0, reportCompressedSize: false },
   server: { fs: { allow: [".", "../../docs"] }, proxy: { "/api": "http://127.0.0.1:4000" } },
 });

@@ -1,19 +1,19 @@
-// Calendar fields in a time zone. They are formatted as in alerts and the CLI, whatever the browser's language is.
+// Formats dates and times the same way as alerts and the CLI, regardless of the browser's locale.
 
 export type Instant = string | number | Date;
 
 export interface CalendarFields {
   year: string;
-  /** `1 Jan` */
+  /** For example, `1 Jan`. */
   day: string;
-  /** `1 Jan 2027` */
+  /** For example, `1 Jan 2027`. */
   date: string;
-  /** `14:05` */
+  /** For example, `14:05`. */
   time: string;
   timeWithSeconds: string;
 }
 
-const OPTIONS: Intl.DateTimeFormatOptions = {
+const FORMAT_OPTIONS: Intl.DateTimeFormatOptions = {
   year: "numeric",
   month: "short",
   day: "numeric",
@@ -23,6 +23,7 @@ const OPTIONS: Intl.DateTimeFormatOptions = {
   hourCycle: "h23",
   timeZoneName: "short",
 };
+
 /** Each locale only knows the zone abbreviations of its own part of the world. */
 const ZONE_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
 
@@ -30,24 +31,25 @@ const ZONE_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
 function formatParts(
-  at: Instant,
+  timestamp: Instant,
   locale: string,
   timeZone: string | undefined,
 ): Partial<Record<Intl.DateTimeFormatPartTypes, string>> {
   const key = `${locale} ${timeZone}`;
   const formatter =
-    formatters.get(key) ?? new Intl.DateTimeFormat(locale, { ...OPTIONS, timeZone });
+    formatters.get(key) ?? new Intl.DateTimeFormat(locale, { ...FORMAT_OPTIONS, timeZone });
   formatters.set(key, formatter);
 
-  const instant = new Date(at);
+  const instant = new Date(timestamp);
   if (Number.isNaN(instant.getTime())) return {};
+
   return Object.fromEntries(
     formatter.formatToParts(instant).map(({ type, value }) => [type, value]),
   );
 }
 
 /** Uses the browser's time zone if `timeZone` is undefined. */
-export function calendarFields(at: Instant, timeZone: string | undefined): CalendarFields {
+export function calendarFields(timestamp: Instant, timeZone: string | undefined): CalendarFields {
   const {
     year = "",
     month = "",
@@ -55,7 +57,7 @@ export function calendarFields(at: Instant, timeZone: string | undefined): Calen
     hour = "",
     minute = "",
     second = "",
-  } = formatParts(at, "en-US", timeZone);
+  } = formatParts(timestamp, "en-US", timeZone);
   return {
     year,
     day: `${day} ${month}`,
@@ -65,12 +67,15 @@ export function calendarFields(at: Instant, timeZone: string | undefined): Calen
   };
 }
 
-/** Returns a name such as `CET`, or an offset such as `GMT+9` if the browser knows no abbreviation. */
-export function zoneAbbreviation(at: Instant, timeZone: string | undefined): string {
+/**
+ * Returns a name such as `CET`, or an offset such as `GMT+9` if the browser knows no abbreviation.
+ */
+export function zoneAbbreviation(timestamp: Instant, timeZone: string | undefined): string {
   let name = "";
   for (const locale of ZONE_LOCALES) {
-    name = formatParts(at, locale, timeZone).timeZoneName ?? "";
+    name = formatParts(timestamp, locale, timeZone).timeZoneName ?? "";
     if (!/\d/.test(name)) break;
   }
+
   return name;
 }

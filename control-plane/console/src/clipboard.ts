@@ -1,16 +1,19 @@
-// Copies text, also on a page that came over plain HTTP, as that of a new installation does.
+// Clipboard access, with a fallback for installations that are served over plain HTTP.
 
-export async function copy(text: string): Promise<void> {
-  // Browsers offer this only over HTTPS and on localhost.
+export async function copyToClipboard(text: string): Promise<void> {
+  // The Clipboard API is only available over HTTPS and on localhost.
   if (navigator.clipboard) return navigator.clipboard.writeText(text);
-  const source = Object.assign(document.createElement("pre"), {
+
+  const hiddenElement = Object.assign(document.createElement("pre"), {
     className: "unseen",
     textContent: text,
   });
-  document.body.append(source);
-  getSelection()?.selectAllChildren(source);
+  document.body.append(hiddenElement);
+  getSelection()?.selectAllChildren(hiddenElement);
+
   const isCopied = document.execCommand("copy");
-  source.remove();
-  if (!isCopied)
+  hiddenElement.remove();
+  if (!isCopied) {
     throw new Error("Your browser blocked clipboard access. Select the text and copy it manually.");
+  }
 }

@@ -1,26 +1,33 @@
-// Times as `datetime-local` has them: what the clocks of a zone show.
+// Converts between timestamps and the values of `datetime-local` inputs in a given time zone.
 import { LOCAL_ZONE } from "./parts/inputs";
 
 const DAY_MS = 86_400_000;
 
-/** Swedish writes dates in the order of ISO 8601. */
-export const wallTime = (at: string | number, timeZone = LOCAL_ZONE): string =>
-  new Date(at)
+/** Uses the Swedish locale because it formats dates as ISO 8601. */
+export const toDateTimeLocal = (timestamp: string | number, timeZone = LOCAL_ZONE): string =>
+  new Date(timestamp)
     .toLocaleString("sv-SE", { timeZone, dateStyle: "short", timeStyle: "short" })
     .replace(" ", "T");
 
-/** The moment for the API. `stored` stays as it is, with its seconds, if the field still shows it. */
-export function instant(text: string, stored?: string | null, zone = LOCAL_ZONE): string {
-  if (stored && wallTime(stored, zone) === text) return stored;
+/**
+ * Returns an ISO 8601 timestamp. If the input is unchanged, returns `stored` to keep its seconds.
+ */
+export function fromDateTimeLocal(text: string, stored?: string | null, zone = LOCAL_ZONE): string {
+  if (stored && toDateTimeLocal(stored, zone) === text) return stored;
+
   const asUtc = Date.parse(`${text}Z`);
   if (Number.isNaN(asUtc)) throw new Error("Enter both the date and the time.");
+
   const offsets = [asUtc - DAY_MS, asUtc + DAY_MS].map(
-    (at) => Date.parse(`${wallTime(at, zone)}Z`) - at,
+    (timestamp) => Date.parse(`${toDateTimeLocal(timestamp, zone)}Z`) - timestamp,
   );
-  const found = offsets.map((offset) => asUtc - offset).find((at) => wallTime(at, zone) === text);
-  if (found === undefined)
+  const match = offsets
+    .map((offset) => asUtc - offset)
+    .find((timestamp) => toDateTimeLocal(timestamp, zone) === text);
+  if (match === undefined) {
     throw new Error(
       `${text.replace("T", " ")} does not exist in ${zone} because of a daylight saving change. Choose another time.`,
     );
-  return new Date(found).toISOString();
+  }
+  return new Date(match).toISOString();
 }

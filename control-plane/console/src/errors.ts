@@ -1,14 +1,16 @@
-// Errors as whole sentences. The API sends fragments, such as the field `name` with the rule "must not be empty".
+// Formats errors for display. The API sends fragments, such as the field `name` and the rule "must
+// not be empty", which are combined into sentences here.
 import type { FieldProblem } from "./api/types";
 
-/** A rule that starts with a verb has its field as its subject. */
+/** Matches validation messages that need the field's label in front to form a sentence. */
 const STARTS_WITH_VERB =
   /^(must|may|should|can|cannot|is|are|was|has|have|does|already|needs|names|uses|contains|refers|belongs|would|requires|exceeds|includes|references|matches|expires|applies|only|accepts|supports|specifies|overlaps|conflicts|could)\b/;
-/** The words of Chromium, Firefox and Safari for a request without an answer. */
-const NO_ANSWER = /^(Failed to fetch|NetworkError|Load failed)/;
 
-/** Adds the capital and the full stop. A first word such as `orders-api` is a name, and keeps its case. */
-function whole(fragment: string): string {
+/** The messages that Chromium, Firefox and Safari use when `fetch` fails. */
+const NETWORK_ERROR_PATTERN = /^(Failed to fetch|NetworkError|Load failed)/;
+
+/** Capitalises the text and adds a full stop. Identifiers such as `orders-api` keep their case. */
+function toSentence(fragment: string): string {
   const text = fragment
     .trim()
     .replace(/(?<=(after|of) )starts_at\b/, "the start time")
@@ -16,7 +18,7 @@ function whole(fragment: string): string {
   return text === "" || /[.?!]$/.test(text) ? text : `${text}.`;
 }
 
-/** A label for a field that no form shows: `escalate[0].after` is "Escalate 1, after". */
+/** Derives a label from a field path: `escalate[0].after` becomes "Escalate 1, after". */
 export const fieldLabel = (field: string): string =>
   field
     .replace(/\[(\d+)\]/g, (_, index: string) => ` ${Number(index) + 1}`)
@@ -24,27 +26,29 @@ export const fieldLabel = (field: string): string =>
     .replaceAll(".", ", ")
     .replace(/^[a-z]/, (letter) => letter.toUpperCase());
 
-/** A broken rule, with the label of its field as the subject. */
-export function ruleSentence(label: string, rule: string): string {
-  if (!STARTS_WITH_VERB.test(rule)) return whole(rule);
-  // This is about the value, and not about the field.
-  if (rule.startsWith("already has an account")) return whole(`this email address ${rule}`);
-  return whole(label ? `“${label}” ${rule}` : `this value ${rule}`);
+/** Formats a validation error that is shown next to its field. */
+export function formatFieldError(label: string, rule: string): string {
+  if (!STARTS_WITH_VERB.test(rule)) return toSentence(rule);
+  // This message describes the email address that was entered, rather than the field.
+  if (rule.startsWith("already has an account")) return toSentence(`this email address ${rule}`);
+  return toSentence(label ? `“${label}” ${rule}` : `this value ${rule}`);
 }
 
-/** A broken rule that is shown apart from its field, and so always names it. */
-export function problemSentence({ field, rule }: FieldProblem): string {
+/** Formats a validation error that is shown on its own, so it includes the field's name. */
+export function formatProblem({ field, rule }: FieldProblem): string {
   return field === "" || STARTS_WITH_VERB.test(rule)
-    ? ruleSentence(fieldLabel(field), rule)
-    : whole(`${fieldLabel(field)}: ${rule}`);
+    ? formatFieldError(fieldLabel(field), rule)
+    : toSentence(`${fieldLabel(field)}: ${rule}`);
 }
 
-/** What went wrong, for anything that was thrown, or for a message. */
-export function sentence(error: unknown): string {
-  if (!(error instanceof Error)) return whole(String(error ?? ""));
+/** Converts a thrown value or an error message into a sentence for the user. */
+export function formatError(error: unknown): string {
+  if (!(error instanceof Error)) return toSentence(String(error ?? ""));
   if (error.name === "TimeoutError") return "The request timed out. Try again.";
-  if (error instanceof TypeError && NO_ANSWER.test(error.message))
+  if (error instanceof TypeError && NETWORK_ERROR_PATTERN.test(error.message)) {
     return "Could not reach the control plane. Check your connection and try again.";
+  }
+
   const { fields = [] } = error as { fields?: FieldProblem[] };
-  return fields.length > 0 ? fields.map(problemSentence).join(" ") : whole(error.message);
+  return fields.length > 0 ? fields.map(formatProblem).join(" ") : toSentence(error.message);
 }

@@ -4,7 +4,7 @@ import { mayCreate } from "./api/me";
 import { chooseNone } from "./parts/bulk";
 import { finding, isFindKey } from "./parts/find";
 import { helping } from "./parts/keys-help";
-import { PLACES } from "./page-shortcuts";
+import { PAGE_SHORTCUTS } from "./page-shortcuts";
 import { go } from "./routes";
 
 const STORE = "hyperverge-letters";
@@ -51,7 +51,7 @@ document.addEventListener("keydown", (event) => {
   const isTyping = (event.target as Element).matches("input:not([type=checkbox]), textarea, select, option");
   if (!letters.value && event.key.length === 1) return;
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey || finding.value || helping.value) return;
-  const place = awaitsPlace && PLACES.find(([key]) => key === event.key);
+  const place = awaitsPlace && PAGE_SHORTCUTS.find(([key]) => key === event.key);
   awaitsPlace = false;
   const act = place ? () => go(place[2]) : KEYS[event.key];
   if (!act) return;

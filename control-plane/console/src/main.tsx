@@ -14,12 +14,12 @@ import { type JSX, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { behindSeconds, isEmpty, silentSince } from "./api/board";
 import { expired, resume, signedIn } from "./api/client";
-import { OpenIncidents, useOpenIncidents } from "./api/incidents";
+import { OpenIncidentsContext, useOpenIncidents } from "./api/incidents";
 import { me } from "./api/me";
 import { Monitors } from "./pages/monitors";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
 import { Find } from "./parts/find";
-import { GeneratedNote } from "./dashboard/demo-notice";
+import { DemoDataNotice } from "./dashboard/demo-notice";
 import { KeysHelp } from "./parts/keys-help";
 import { lazy } from "./parts/lazy";
 import { Navigation } from "./parts/navigation";
@@ -34,17 +34,17 @@ const ImportPage = lazy(async () => (await import("./pages/import")).ImportPage)
 const IncidentPage = lazy(async () => (await import("./pages/incident")).IncidentPage);
 const Incidents = lazy(async () => (await import("./pages/incidents")).Incidents);
 const Maintenance = lazy(async () => (await import("./pages/maintenance")).Maintenance);
-const Manual = lazy(async () => (await import("./pages/manual")).Manual);
+const Manual = lazy(async () => (await import("./pages/manual")).ManualViewer);
 const MomentPage = lazy(async () => (await import("./pages/moment")).MomentPage);
 const MonitorPage = lazy(async () => (await import("./pages/monitor")).MonitorPage);
 const Notifications = lazy(async () => (await import("./pages/notifications")).Notifications);
-const Objectives = lazy(async () => (await import("./pages/objectives")).Objectives);
+const Objectives = lazy(async () => (await import("./pages/objectives")).ObjectivesPage);
 const RegionPage = lazy(async () => (await import("./pages/region")).RegionPage);
 const Regions = lazy(async () => (await import("./pages/regions")).Regions);
-const Reports = lazy(async () => (await import("./pages/reports")).Reports);
-const Secrets = lazy(async () => (await import("./pages/secrets")).Secrets);
+const Reports = lazy(async () => (await import("./pages/reports")).ReportsPage);
+const Secrets = lazy(async () => (await import("./pages/secrets")).SecretsPage);
 const Settings = lazy(async () => (await import("./pages/settings")).Settings);
-const Start = lazy(async () => (await import("./pages/start")).Start);
+const Start = lazy(async () => (await import("./pages/start")).OnboardingPage);
 const StatusPages = lazy(async () => (await import("./pages/status-pages")).StatusPages);
 const TwoFactorSetup = lazy(async () => (await import("./pages/two-factor-setup")).TwoFactorSetup);
 const WhatIf = lazy(async () => (await import("./pages/what-if")).WhatIf);
@@ -120,18 +120,18 @@ function SignedIn(): JSX.Element {
 
 function Console(): JSX.Element {
   return (
-    <OpenIncidents.Provider value={useOpenIncidents()}>
+    <OpenIncidentsContext.Provider value={useOpenIncidents()}>
       <a class="skip" href="#content">Skip to content</a>
       <Navigation />
       <main id="content" tabIndex={-1}>
         <Silence />
-        <GeneratedNote />
+        <DemoDataNotice />
         <Content />
       </main>
       <Undo />
       <Find />
       <KeysHelp />
-    </OpenIncidents.Provider>
+    </OpenIncidentsContext.Provider>
   );
 }
 

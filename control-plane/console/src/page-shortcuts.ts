@@ -1,5 +1,5 @@
-// The main pages, each with the letter that opens it after `g`.
-export const PLACES = [
+// Keyboard shortcuts for the main pages. For example, `g` then `m` opens Monitors.
+export const PAGE_SHORTCUTS = [
   ["m", "Monitors", "/"],
   ["i", "Incidents", "/incidents"],
   ["r", "Regions", "/regions"],

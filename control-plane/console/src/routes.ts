@@ -1,7 +1,7 @@
 // Addresses of pages. Each page, filter and time has one, so that a link shows a colleague the same.
 import { signal } from "@preact/signals";
 import { BASE_PATH } from "./base";
-import { fieldName, showTarget } from "./scroll-to-anchor";
+import { fieldFromAnchor, scrollToAnchor } from "./scroll-to-anchor";
 
 const ROOT = `${BASE_PATH}/ui`;
 
@@ -11,7 +11,7 @@ export const path = signal(present());
 export const query = signal(new URLSearchParams(location.search));
 
 /** The form field that the URL links to, or an empty string. */
-export const linkedField = signal(fieldName(location.hash.slice(1)));
+export const linkedField = signal(fieldFromAnchor(location.hash.slice(1)));
 
 export const href = (to: string): string => `${ROOT}${to}`;
 
@@ -31,7 +31,7 @@ export const changedHref = (changes: Query): string => href(path.value + search(
 function read(): void {
   path.value = present();
   query.value = new URLSearchParams(location.search);
-  linkedField.value = fieldName(location.hash.slice(1));
+  linkedField.value = fieldFromAnchor(location.hash.slice(1));
 }
 
 /** Links to a channel also name it in the query. */
@@ -42,7 +42,7 @@ export function go(to: string): void {
   read();
   window.scrollTo(0, 0);
   document.getElementById("content")?.focus({ preventScroll: true });
-  showTarget(target());
+  scrollToAnchor(target());
 }
 
 /** Gives the present page another address, without a step in the browser's history. */
@@ -54,10 +54,10 @@ export function readdress(address: string): void {
 /** Changes the query of the present page. */
 export const narrow = (changes: Record<string, string | null>): void => readdress(changedHref(changes));
 
-showTarget(target());
+scrollToAnchor(target());
 window.addEventListener("popstate", () => {
   read();
-  showTarget(target());
+  scrollToAnchor(target());
 });
 document.addEventListener("click", (event) => {
   const link = (event.target as Element).closest?.("a");

@@ -1,22 +1,24 @@
-// Shows the element that the `#` of an address names: a heading of the manual, a row of a list, or a form field.
-//
-// A browser does that only for what is there at once. Pages load in parts, so this follows the element as it moves.
+// Scrolls to the heading, row or form field in the URL fragment. Browsers only do this for elements
+// that exist on page load, so this module tracks the element while content loads.
 
-/** Longer than a request may take. */
-const FOLLOW_MS = 20_000;
-const OWN_MOVES = ["wheel", "touchmove", "pointerdown", "keydown"];
+/** Longer than the API request timeout, so that slow content has time to appear. */
+const TRACKING_TIMEOUT_MS = 20_000;
+const USER_INPUT_EVENTS = ["wheel", "touchmove", "pointerdown", "keydown"];
 
-let following = new AbortController();
+let activeController = new AbortController();
 
 /** `#field-timeout` links to the element with `data-field="timeout"`. */
-export const fieldName = (id: string): string => /^field-(.+)/.exec(id)?.[1] ?? "";
+export const fieldFromAnchor = (id: string): string => /^field-(.+)/.exec(id)?.[1] ?? "";
 
-function show(id: string): void {
-  const field = fieldName(id)
-    ? document.querySelector<HTMLElement>(`#content [data-field="${CSS.escape(fieldName(id))}"]`)
+function focusAnchor(id: string): void {
+  const field = fieldFromAnchor(id)
+    ? document.querySelector<HTMLElement>(
+        `#content [data-field="${CSS.escape(fieldFromAnchor(id))}"]`,
+      )
     : null;
   const element = field ?? document.querySelector<HTMLElement>(`#content #${CSS.escape(id)}`);
   if (!element) return;
+
   element.dataset.target = "";
   element.tabIndex = -1;
   (field?.querySelector<HTMLElement>("input, textarea, select, button") ?? element).focus({
@@ -25,25 +27,37 @@ function show(id: string): void {
   element.scrollIntoView({ block: element.matches("h2, h3, h4") ? "start" : "center" });
 }
 
-/** Follows the element until the person scrolls, points or types. An empty `id` only removes the mark. */
-export function showTarget(id: string): void {
-  following.abort();
-  for (const marked of document.querySelectorAll("[data-target]"))
-    marked.removeAttribute("data-target");
+/** Keeps the element in view until the user interacts. An empty `id` just clears the highlight. */
+export function scrollToAnchor(id: string): void {
+  activeController.abort();
+  for (const highlighted of document.querySelectorAll("[data-target]")) {
+    highlighted.removeAttribute("data-target");
+  }
+
   if (!id) return;
-  const mine = new AbortController();
-  following = mine;
-  const changes = new MutationObserver(() => show(id));
-  changes.observe(document.body, { childList: true, subtree: true });
-  // It also reports the present size, and pictures that have loaded.
-  const sizes = new ResizeObserver(() => show(id));
-  sizes.observe(document.body);
-  mine.signal.addEventListener("abort", () => {
-    changes.disconnect();
-    sizes.disconnect();
+
+  const controller = new AbortController();
+  activeController = controller;
+
+  const mutationObserver = new MutationObserver(() => focusAnchor(id));
+  mutationObserver.observe(document.body, { childList: true, subtree: true });
+
+  // A `ResizeObserver` fires once immediately, and again when images change the layout.
+  const resizeObserver = new ResizeObserver(() => focusAnchor(id));
+  resizeObserver.observe(document.body);
+  controller.signal.addEventListener("abort", () => {
+    mutationObserver.disconnect();
+    resizeObserver.disconnect();
   });
-  const stop = (): void => mine.abort();
-  for (const name of OWN_MOVES)
-    window.addEventListener(name, stop, { capture: true, passive: true, signal: mine.signal });
-  window.setTimeout(stop, FOLLOW_MS);
+
+  const stop = (): void => controller.abort();
+  for (const name of USER_INPUT_EVENTS) {
+    window.addEventListener(name, stop, {
+      capture: true,
+      passive: true,
+      signal: controller.signal,
+    });
+  }
+
+  window.setTimeout(stop, TRACKING_TIMEOUT_MS);
 }

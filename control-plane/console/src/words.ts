@@ -1,5 +1,5 @@
 // Words for what the API calls by one.
-export { reason } from "./monitors/failure-reasons";
+export { reasonLabel } from "./monitors/failure-reasons";
 
 /** `failing` is shown for an `up` whose latest check failed. It is never a verdict. */
 export type State = "up" | "failing" | "degraded" | "down" | "unknown" | "paused";

@@ -1,40 +1,46 @@
-// Compares the API's description with the console's source.
+// Compares the OpenAPI document with the console's source code.
 import ts from "typescript";
 
-/** The API takes these back from its own answers. Nobody writes them. */
-const RETURNED =
+/** Matches the descriptions of fields that the server sets, which need no form control. */
+const SERVER_MANAGED_PATTERN =
   /^(Ignored in requests|The resource's ID\. Optional in requests|The expected revision)/;
 
-export function nodesOf(file, text) {
-  const found = [];
+export function parseNodes(file, text) {
+  const nodes = [];
+
   const visit = (node) => {
-    found.push(node);
+    nodes.push(node);
     ts.forEachChild(node, visit);
   };
+
   visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true));
-  return found;
+  return nodes;
 }
 
 /** The operations that a file calls, such as `GET /routes`. */
-export function callsIn(nodes) {
+export function findApiCalls(nodes) {
   return nodes.filter(ts.isCallExpression).flatMap((call) => {
     const callee = /^(?:api\.([A-Z]+)|useLoad|useAll)$/.exec(call.expression.getText());
     return callee ? [`${callee[1] ?? "GET"} ${call.arguments[0].text}`] : [];
   });
 }
 
-/** The keys that a file writes, and the names of its controls. Reading a field, or a comment, does not count. */
-export function fieldsIn(nodes) {
+/**
+ * Returns the object keys and `name` attributes in a file. Fields that are only read don't count.
+ */
+export function findWrittenFields(nodes) {
   return nodes.flatMap((node) => {
-    if (ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node))
+    if (ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node)) {
       return [node.name.text];
+    }
+
     return ts.isJsxAttribute(node) && node.name.text === "name"
       ? node.initializer.getText().split(/\W+/)
       : [];
   });
 }
 
-export const operationsOf = ({ paths }) =>
+export const listOperations = ({ paths }) =>
   new Map(
     Object.entries(paths).flatMap(([path, methods]) =>
       Object.entries(methods).map(([method, operation]) => [
@@ -44,36 +50,49 @@ export const operationsOf = ({ paths }) =>
     ),
   );
 
-/** The fields of the `called` operations that have neither a control nor a reason. `written` gives the fields of a file. */
-export function uncoveredFields(document, called, controls, written) {
+/** Returns the request fields that have neither a form control nor a documented exception. */
+export function uncoveredFields(document, callersByOperation, controls, fieldsWrittenBy) {
   const missing = new Set();
+
   const walk = (schema, name, control) => {
     if (schema.$ref) {
-      const next = schema.$ref.split("/").at(-1);
-      if (!controls[next]?.reason)
-        walk(document.components.schemas[next], next, { in: control.in, ...controls[next] });
+      const schemaName = schema.$ref.split("/").at(-1);
+      if (!controls[schemaName]?.reason) {
+        walk(document.components.schemas[schemaName], schemaName, {
+          in: control.in,
+          ...controls[schemaName],
+        });
+      }
       return;
     }
-    for (const part of [
+
+    for (const subschema of [
       schema.oneOf,
       schema.anyOf,
       schema.allOf,
       schema.items,
       schema.additionalProperties,
     ].flat()) {
-      if (part) walk(part, name, control);
+      if (subschema) walk(subschema, name, control);
     }
-    for (const [field, part] of Object.entries(schema.properties ?? {})) {
-      if (RETURNED.test(part.description ?? "") || control.without?.[field]) continue;
-      if (!control.in.some((file) => written(file).includes(field)))
+
+    for (const [field, subschema] of Object.entries(schema.properties ?? {})) {
+      if (SERVER_MANAGED_PATTERN.test(subschema.description ?? "") || control.without?.[field]) {
+        continue;
+      }
+      if (!control.in.some((file) => fieldsWrittenBy(file).includes(field))) {
         missing.add(`${name}.${field}`);
-      walk(part, name, control);
+      }
+      walk(subschema, name, control);
     }
   };
-  for (const [name, operation] of operationsOf(document)) {
-    if (!called.has(name)) continue;
-    for (const { schema } of Object.values(operation.requestBody?.content ?? {}))
-      walk(schema, name, { in: called.get(name) });
+
+  for (const [name, operation] of listOperations(document)) {
+    if (!callersByOperation.has(name)) continue;
+    for (const { schema } of Object.values(operation.requestBody?.content ?? {})) {
+      walk(schema, name, { in: callersByOperation.get(name) });
+    }
   }
+
   return [...missing];
 }

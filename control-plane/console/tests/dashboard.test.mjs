@@ -1,107 +1,121 @@
-// What the start page says about the present, and the order of its list.
+// The dashboard's banners, region summaries and sorting.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
-const { summarise } = (await runnerImport("./src/dashboard/region-summary.ts")).module;
-const { offlineRegions, presentBoard, presentFigures } = (
+const { summariseRegions } = (await runnerImport("./src/dashboard/region-summary.ts")).module;
+const { offlineRegions, markOfflineMonitors, markOfflineStats } = (
   await runnerImport("./src/dashboard/offline.ts")
 ).module;
-const { sorted, sortingOf } = (await runnerImport("./src/dashboard/sorting.ts")).module;
+const { sortMonitors, parseSortOrder } = (await runnerImport("./src/dashboard/sorting.ts")).module;
 const { countsByState } = (await runnerImport("./src/dashboard/counts.ts")).module;
 const { collapseByCause } = (await runnerImport("./src/dashboard/causes.ts")).module;
 const { groupTitle } = (await runnerImport("./src/incidents/summary.ts")).module;
-const { calm, troubles } = (await runnerImport("./src/dashboard/problems.ts")).module;
+const { overallStatus, activeProblems } = (await runnerImport("./src/dashboard/problems.ts"))
+  .module;
 
 const COUNTS = { down: 0, degraded: 0, unknown: 0, up: 1, disabled: 0 };
-const item = (name, ...seats) => ({
+
+const makeMonitor = (name, ...seats) => ({
   id: name,
   name,
   enabled: true,
-  seats: seats.map((seat) =>
-    typeof seat === "number" ? { state: "up", duration: seat } : seat && { state: seat },
+  seats: seats.map((regionStatus) =>
+    typeof regionStatus === "number"
+      ? { state: "up", duration: regionStatus }
+      : regionStatus && { state: regionStatus },
   ),
 });
-const regions = (more) =>
-  summarise({
+
+const makeRegions = (overrides) =>
+  summariseRegions({
     regions: ["eu", "us"],
-    items: [item("a", 10, 20)],
+    items: [makeMonitor("a", 10, 20)],
     agents: [],
     differences: [],
     isComplete: true,
-    ...more,
+    ...overrides,
   });
-const incident = (id, verdict, kind = "monitor") => ({
+
+const makeIncident = (id, verdict, kind = "monitor") => ({
   id,
   verdict,
   summary: id,
   regions: [],
   subject: { kind, id, name: id },
 });
-const listed = (more) =>
-  troubles({ counts: COUNTS, incidents: [], agents: [], channels: [], ...more }).map(
-    ({ what }) => what,
+
+const problemTitles = (overrides) =>
+  activeProblems({ counts: COUNTS, incidents: [], agents: [], channels: [], ...overrides }).map(
+    ({ title }) => title,
   );
 
-test("only complete evidence is green", () => {
-  assert.equal(calm(COUNTS, regions(), true).state, "up");
-  const doubts = [
-    calm(COUNTS, regions(), false),
-    calm({ ...COUNTS, unknown: 1 }, regions(), true),
-    calm({ ...COUNTS, up: 0, disabled: 1 }, [], true),
-    calm(COUNTS, regions({ items: [item("a", 10, "unknown")] }), true),
-    calm(COUNTS, regions({ items: [item("a", 10, "down")] }), true),
+test("overall status is up only if all data is available and healthy", () => {
+  assert.equal(overallStatus(COUNTS, makeRegions(), true).state, "up");
+  const statuses = [
+    overallStatus(COUNTS, makeRegions(), false),
+    overallStatus({ ...COUNTS, unknown: 1 }, makeRegions(), true),
+    overallStatus({ ...COUNTS, up: 0, disabled: 1 }, [], true),
+    overallStatus(COUNTS, makeRegions({ items: [makeMonitor("a", 10, "unknown")] }), true),
+    overallStatus(COUNTS, makeRegions({ items: [makeMonitor("a", 10, "down")] }), true),
   ];
   assert.deepEqual(
-    doubts.map(({ state }) => state),
+    statuses.map(({ state }) => state),
     ["unknown", "unknown", "unknown", "unknown", "degraded"],
   );
 });
 
-test("a region is not up without checks or without complete data, and an idle one spoils nothing", () => {
-  const idle = regions({ items: [item("a", 10, null)] });
+test("idle or loading regions are unknown, and idle regions do not affect status", () => {
+  const idle = makeRegions({ items: [makeMonitor("a", 10, null)] });
   assert.deepEqual(
-    [idle, regions({ isComplete: false })].map((all) => all.map(({ state }) => state)),
+    [idle, makeRegions({ isComplete: false })].map((summaries) =>
+      summaries.map(({ state }) => state),
+    ),
     [
       ["up", "unknown"],
       ["unknown", "unknown"],
     ],
   );
-  assert.equal(calm(COUNTS, idle, true).state, "up");
+  assert.equal(overallStatus(COUNTS, idle, true).state, "up");
 });
 
-test("an outage comes before newer warnings, also if its incident is not loaded", () => {
-  const warning = incident("warning", "degraded", "secret");
+test("outages are listed before warnings, even before their incidents load", () => {
+  const warning = makeIncident("warning", "degraded", "secret");
   assert.deepEqual(
-    listed({ counts: { ...COUNTS, down: 1 }, incidents: [warning, incident("outage", "down")] }),
+    problemTitles({
+      counts: { ...COUNTS, down: 1 },
+      incidents: [warning, makeIncident("outage", "down")],
+    }),
     ["outage", "warning"],
   );
-  assert.deepEqual(listed({ counts: { ...COUNTS, down: 2 }, incidents: [warning] }), [
+  assert.deepEqual(problemTitles({ counts: { ...COUNTS, down: 2 }, incidents: [warning] }), [
     "2 monitors are down",
     "warning",
   ]);
 });
 
-test("an agent or a channel is listed once, and not if it was meant to stop", () => {
-  const [agent, channel] = [
-    { id: "x", region: "eu", lost_at: "t", monitors: 1 },
-    { id: "c", name: "chat", enabled: true, failing_since: "t" },
-  ];
-  const both = { agents: [agent], channels: [channel] };
-  assert.deepEqual(listed(both), [
+test("agent and channel problems are deduplicated, and ignored if intentional", () => {
+  const agent = { id: "x", region: "eu", lost_at: "t", monitors: 1 };
+  const channel = { id: "c", name: "chat", enabled: true, failing_since: "t" };
+  const sources = { agents: [agent], channels: [channel] };
+
+  assert.deepEqual(problemTitles(sources), [
     "Notifications to chat are failing",
     "An agent in eu is offline",
   ]);
   assert.deepEqual(
-    listed({
-      ...both,
-      incidents: [incident("eu", "degraded", "region"), incident("c", "degraded", "channel")],
+    problemTitles({
+      ...sources,
+      incidents: [
+        makeIncident("eu", "degraded", "region"),
+        makeIncident("c", "degraded", "channel"),
+      ],
     }),
     ["Eu", "Notifications to c are failing"],
   );
   assert.deepEqual(
-    listed({
+    problemTitles({
       agents: [
         { ...agent, draining: true },
         { ...agent, ephemeral: true, monitors: 0 },
@@ -113,12 +127,19 @@ test("an agent or a channel is listed once, and not if it was meant to stop", ()
 });
 
 test("monitors without a value come last in both directions", () => {
-  const items = [item("none", null), item("down", "down"), item("slow", 900), item("quick", 5)];
-  const order = (text) =>
-    sorted(items, sortingOf(text), ["eu"])
+  const items = [
+    makeMonitor("none", null),
+    makeMonitor("down", "down"),
+    makeMonitor("slow", 900),
+    makeMonitor("quick", 5),
+  ];
+
+  const sortedNames = (text) =>
+    sortMonitors(items, parseSortOrder(text), ["eu"])
       .map(({ name }) => name)
       .join();
-  assert.deepEqual(["region:eu", "-region:eu", "region:gone"].map(order), [
+
+  assert.deepEqual(["region:eu", "-region:eu", "region:gone"].map(sortedNames), [
     "quick,slow,down,none",
     "down,slow,quick,none",
     "none,down,slow,quick",
@@ -131,19 +152,20 @@ test("a banner shows the notification state of its incident", () => {
     regions: ["down", "up", "up"].map((state, index) => ({ region: `r${index}`, state })),
   };
   const incidents = [
-    { ...incident("a", "down"), notified: true },
-    incident("b", "down"),
-    { ...incident("c", "up"), ...belowQuorum },
+    { ...makeIncident("a", "down"), notified: true },
+    makeIncident("b", "down"),
+    { ...makeIncident("c", "up"), ...belowQuorum },
   ];
-  const all = troubles({
+  const problems = activeProblems({
     counts: COUNTS,
     incidents,
     agents: [],
     channels: [],
     monitors: new Map([["a", { held_until: "t" }]]),
   });
+
   assert.deepEqual(
-    all.map(({ notes }) => notes),
+    problems.map(({ notes }) => notes),
     [
       ["Alert sent", "Not acknowledged", "Notifications suppressed"],
       ["No alert sent yet"],
@@ -161,23 +183,26 @@ const GROUP = {
   acknowledged_count: 2,
   notified: true,
 };
-const member = (id, verdict = "down") => ({ ...incident(id, verdict), group: GROUP });
+
+const makeGroupMember = (id, verdict = "down") => ({ ...makeIncident(id, verdict), group: GROUP });
 
 test("a group has one banner, which accounts for all of its monitors", () => {
-  const facts = {
-    incidents: [member("a", "degraded")],
-    members: [member("b")],
+  const sources = {
+    incidents: [makeGroupMember("a", "degraded")],
+    members: [makeGroupMember("b")],
     agents: [],
     channels: [],
     monitors: new Map([["a", { held_until: "t" }]]),
   };
-  const banners = troubles({ ...facts, counts: { ...COUNTS, down: 40 } }).map(
+
+  const banners = activeProblems({ ...sources, counts: { ...COUNTS, down: 40 } }).map(
     ({ isOutage, notes, to }) => [isOutage, notes, to],
   );
+
   assert.deepEqual(banners, [
     [true, ["a, b and 38 more", "Alert sent", "2 of 40 acknowledged"], "/incidents/primary"],
   ]);
-  assert.deepEqual(listed({ ...facts, counts: { ...COUNTS, down: 41 } }), [
+  assert.deepEqual(problemTitles({ ...sources, counts: { ...COUNTS, down: 41 } }), [
     "41 monitors are down",
     GROUP.summary,
   ]);
@@ -198,12 +223,14 @@ test("failures on one host share a banner while they wait to be grouped", () => 
     alerted: "https://shop.test/",
     other: "https://blog.test/",
   };
+
   const monitors = new Map(Object.entries(targets).map(([id, target]) => [id, { target }]));
   const incidents = Object.keys(targets).map((id) => ({
-    ...incident(id, "down"),
+    ...makeIncident(id, "down"),
     notified: id === "alerted",
   }));
-  assert.deepEqual(listed({ incidents, monitors }), [
+
+  assert.deepEqual(problemTitles({ incidents, monitors }), [
     "Multiple monitors on shop.test are failing",
     "alerted",
     "other",
@@ -211,32 +238,42 @@ test("failures on one host share a banner while they wait to be grouped", () => 
 });
 
 test("monitors with the same cause share one row until it is expanded", () => {
-  const items = ["a", "other", "b"].map((name) => item(name));
-  const rows = (members, expanded) =>
+  const items = ["a", "other", "b"].map((name) => makeMonitor(name));
+
+  const rowIds = (members, expanded) =>
     collapseByCause(
       items,
-      members.map((id) => member(id)),
+      members.map((id) => makeGroupMember(id)),
       new Set(expanded),
     )
       .map((line) => line.id ?? line.cause.id)
       .join();
+
   assert.deepEqual(
-    [rows(["a", "b"], []), rows(["a", "b"], ["g"]), rows(["b"], [])],
+    [rowIds(["a", "b"], []), rowIds(["a", "b"], ["g"]), rowIds(["b"], [])],
     ["g,other", "g,a,b,other", "a,other,b"],
   );
 });
 
-test("nothing is up on the word of offline regions alone", () => {
-  const lost = (region) => ({ region, lost_at: "t2", last_heartbeat_at: "t1", monitors: 1 });
-  const offline = offlineRegions([lost("eu"), lost("us"), { region: "us" }]);
-  const items = [item("alone", 5, null), item("both", 5, 5), item("job", null, null)].map((one) => [
-    one.id,
-    { ...one, verdict: "up" },
-  ]);
-  const board = presentBoard(
+test("a monitor has no data if all of its regions are offline", () => {
+  const offlineAgent = (region) => ({
+    region,
+    lost_at: "t2",
+    last_heartbeat_at: "t1",
+    monitors: 1,
+  });
+
+  const offline = offlineRegions([offlineAgent("eu"), offlineAgent("us"), { region: "us" }]);
+  const items = [
+    makeMonitor("alone", 5, null),
+    makeMonitor("both", 5, 5),
+    makeMonitor("job", null, null),
+  ].map((monitor) => [monitor.id, { ...monitor, verdict: "up" }]);
+  const board = markOfflineMonitors(
     { regions: ["eu", "us"], counts: { ...COUNTS, up: 3 }, items: new Map(items) },
     offline,
   );
+
   assert.deepEqual(
     [...board.items.values()].map(({ verdict, seats }) => [verdict, seats[0]?.state]),
     [
@@ -246,13 +283,14 @@ test("nothing is up on the word of offline regions alone", () => {
     ],
   );
   assert.deepEqual([board.counts.up, board.counts.unknown], [2, 1]);
-  const figures = [
+
+  const stats = [
     ["eu", "up"],
     ["eu", "down"],
     ["us", "up"],
   ].map(([region, state]) => ({ region, state }));
   assert.deepEqual(
-    presentFigures(figures, offline).map(({ state }) => state),
+    markOfflineStats(stats, offline).map(({ state }) => state),
     ["unknown", "down", "up"],
   );
 });
@@ -267,16 +305,17 @@ test("an unconfirmed failure is not counted as up", () => {
     up: 3,
     paused: 0,
   });
-  assert.deepEqual(calm(counts, regions(), true), {
+  assert.deepEqual(overallStatus(counts, makeRegions(), true), {
     state: "degraded",
     text: "2 monitors are failing, not yet confirmed",
   });
+
   const seats = [
     { state: "up", failing_unconfirmed: true },
     { state: "up", awaiting_check: true },
   ];
   assert.deepEqual(
-    regions({ items: [{ enabled: true, seats }] }).map(({ headline }) => headline),
+    makeRegions({ items: [{ enabled: true, seats }] }).map(({ headline }) => headline),
     ["1 failing", "Not checked"],
   );
 });

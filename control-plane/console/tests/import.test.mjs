@@ -2,14 +2,24 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { NO_OPTIONS, filesOf, optionsOf } = (await runnerImport("./src/import/request.ts")).module;
-const draft = (format, fields) => ({ ...NO_OPTIONS, format, files: [], variables: {}, ...fields });
+const { DEFAULT_IMPORT_OPTIONS, filesToUpload, toRequestOptions } = (
+  await runnerImport("./src/import/request.ts")
+).module;
+
+const makeDraft = (format, fields) => ({
+  ...DEFAULT_IMPORT_OPTIONS,
+  format,
+  files: [],
+  variables: {},
+  ...fields,
+});
+
 const [collection, environment] = ["shop.json", "production.json"].map(
   (name) => new File(["{}"], name),
 );
 
-test("a list has an entry in each line, and a format sends only its own options", () => {
-  const typed = {
+test("import requests split lists by line and include only the format's options", () => {
+  const inputs = {
     exclude: " Orders, old \r\n\nAdmin",
     tags: "a",
     checksFormats: false,
@@ -18,14 +28,16 @@ test("a list has an entry in each line, and a format sends only its own options"
       { name: "", value: "" },
     ],
   };
-  const shared = { prefix: null, values: { id: "7" }, exclude: ["Orders, old", "Admin"] };
-  assert.deepEqual(optionsOf(draft("postman", typed)), {
-    ...shared,
+
+  const commonOptions = { prefix: null, values: { id: "7" }, exclude: ["Orders, old", "Admin"] };
+
+  assert.deepEqual(toRequestOptions(makeDraft("postman", inputs)), {
+    ...commonOptions,
     all_methods: false,
     allow_writes: [],
   });
-  assert.deepEqual(optionsOf(draft("openapi", typed)), {
-    ...shared,
+  assert.deepEqual(toRequestOptions(makeDraft("openapi", inputs)), {
+    ...commonOptions,
     base_url: null,
     tags: ["a"],
     paths: [],
@@ -34,24 +46,27 @@ test("a list has an entry in each line, and a format sends only its own options"
     no_formats: true,
     no_content_type: false,
   });
-  assert.deepEqual(optionsOf(draft("gatus", typed)), {});
+  assert.deepEqual(toRequestOptions(makeDraft("gatus", inputs)), {});
 });
 
 test("pasted URLs replace the file, and keep their tabs", async () => {
   const urls = "\tb.example\nKäse\thttps://a.example";
   assert.deepEqual(
     await Promise.all(
-      filesOf(draft("urls", { files: [collection], urls })).map((file) => file.text()),
+      filesToUpload(makeDraft("urls", { files: [collection], urls })).map((file) => file.text()),
     ),
     [urls],
   );
-  assert.throws(() => filesOf(draft("urls", { urls: " \n" })), /paste URLs/);
+  assert.throws(() => filesToUpload(makeDraft("urls", { urls: " \n" })), /paste URLs/);
 });
 
 test("environments need a collection", () => {
   assert.deepEqual(
-    filesOf(draft("postman", { files: [collection], environments: [environment] })),
+    filesToUpload(makeDraft("postman", { files: [collection], environments: [environment] })),
     [collection, environment],
   );
-  assert.throws(() => filesOf(draft("postman", { environments: [environment] })), /Choose a file/);
+  assert.throws(
+    () => filesToUpload(makeDraft("postman", { environments: [environment] })),
+    /Choose a file/,
+  );
 });

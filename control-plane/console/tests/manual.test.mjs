@@ -1,57 +1,59 @@
-// The manual in the console: its HTML, and the links that lead into it.
+// Rendering of the manual, and the console's help links.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
 const load = async (file) => (await runnerImport(`./src/${file}.ts`)).module;
-const [{ render }, { manualAddress }, { HELP, helpAddress }] = await Promise.all(
+
+const [{ renderPage }, { manualPath }, { HELP_LINKS, helpPath }] = await Promise.all(
   ["manual/render", "manual/path", "manual/help"].map(load),
 );
 
-const DOCS = "../../docs";
-const files = readdirSync(DOCS, { recursive: true }).filter((file) => file.endsWith(".md"));
+const DOCS_DIR = "../../docs";
+const files = readdirSync(DOCS_DIR, { recursive: true }).filter((file) => file.endsWith(".md"));
+
 const pages = new Map(
-  files.map((file) => [manualAddress(file), render(file, readFileSync(`${DOCS}/${file}`, "utf8"))]),
+  files.map((file) => [
+    manualPath(file),
+    renderPage(file, readFileSync(`${DOCS_DIR}/${file}`, "utf8")),
+  ]),
 );
 
-function exists(link) {
-  const [address, anchor] = link.split("#");
-  const outline = pages.get(address)?.outline;
+function linkExists(link) {
+  const [path, anchor] = link.split("#");
+  const outline = pages.get(path)?.outline;
+
   return (
     outline !== undefined &&
     (!anchor || outline.headings.some((heading) => heading.anchor === anchor))
   );
 }
 
-const html = (text) => render("guides/a.md", `# Title\n\n${text}`).html;
+const renderHtml = (text) => renderPage("guides/a.md", `# Title\n\n${text}`).html;
 
 test("each help link leads to a page and a heading of the manual", () => {
   assert.deepEqual(
-    HELP.filter(([, link]) => !exists(`/manual/${link}`)),
+    HELP_LINKS.filter(([, link]) => !linkExists(`/manual/${link}`)),
     [],
   );
 });
 
 test("each page of the console has a help link", () => {
-  const places = [...readFileSync("src/main.tsx", "utf8").matchAll(/case "([a-z-]*)":/g)].map(
-    ([, place]) => place,
+  const routes = [...readFileSync("src/main.tsx", "utf8").matchAll(/case "([a-z-]*)":/g)].map(
+    ([, route]) => route,
   );
-  assert.ok(places.includes("incidents"), "main.tsx no longer chooses the page");
+  assert.ok(routes.includes("incidents"), "main.tsx no longer chooses the page");
   assert.deepEqual(
-    places.filter((place) => !helpAddress(`/${place}`, new URLSearchParams())),
+    routes.filter((route) => !helpPath(`/${route}`, new URLSearchParams())),
     ["manual"],
   );
 });
 
 test("no help link is hidden by an earlier one", () => {
-  for (const [page, link] of HELP) {
+  for (const [page, link] of HELP_LINKS) {
     const [path, query] = page.replaceAll("*", "7").split("?");
-    assert.equal(
-      helpAddress(path, new URLSearchParams(`${query}&text=a`)),
-      `/manual/${link}`,
-      page,
-    );
+    assert.equal(helpPath(path, new URLSearchParams(`${query}&text=a`)), `/manual/${link}`, page);
   }
 });
 
@@ -61,25 +63,25 @@ test("each link within the manual leads to a page and a heading", () => {
   );
   assert.ok(links.length > pages.size);
   assert.deepEqual(
-    links.filter(([, link]) => !exists(link)),
+    links.filter(([, link]) => !linkExists(link)),
     [],
   );
 });
 
-test("links lead into the console, and other files of the source are named", () => {
+test("docs links point to the console, and source links become file paths", () => {
   assert.match(
-    html("[a](../reference/b.md#c) [d](../README.md) [e](#f)"),
+    renderHtml("[a](../reference/b.md#c) [d](../README.md) [e](#f)"),
     /"\/ui\/manual\/reference\/b#c".*"\/ui\/manual".*"\/ui\/manual\/guides\/a#f"/,
   );
-  assert.match(html("[a](../openapi.json)"), /href="\/api\/v1\/openapi.json"/);
+  assert.match(renderHtml("[a](../openapi.json)"), /href="\/api\/v1\/openapi.json"/);
   assert.equal(
-    html("[the chart](../../deploy/README.md#a)"),
+    renderHtml("[the chart](../../deploy/README.md#a)"),
     "<p>the chart (in the source: <code>deploy/README.md</code>)</p>\n",
   );
 });
 
 test("headings have the anchors that GitHub gives them", () => {
-  const { headings } = render(
+  const { headings } = renderPage(
     "a.md",
     "# Limits\n## What's `public_url`, then?\n## Limits\n```sh\n# comment\n```",
   ).outline;
@@ -89,8 +91,8 @@ test("headings have the anchors that GitHub gives them", () => {
   );
 });
 
-test("a page has nothing that the content policy forbids, and no comment", () => {
-  const page = html(
+test("rendered pages contain no inline styles, scripts or comments", () => {
+  const page = renderHtml(
     '| a |\n|--:|\n| 1 |\n\n<!-- hidden -->\n\n<script src="/a.js"></script>\n\nText <b style="color:red">b</b>',
   );
   assert.doesNotMatch(page, /style="|<script|hidden/);

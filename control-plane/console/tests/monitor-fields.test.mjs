@@ -6,107 +6,116 @@ import { runnerImport } from "vite";
 const { SECTIONS } = (await runnerImport("./src/monitor-form/fields/index.ts")).module;
 const { schemas } = JSON.parse(readFileSync("../../docs/openapi.json", "utf8")).components;
 
-/** Fields of requests that need no control, each with its reason. */
-const WITHOUT_CONTROL = Object.fromEntries(
+/** Request fields that need no form control, mapped to the reason. */
+const EXEMPT_FIELDS = Object.fromEntries(
   ["id", "revision"].map((field) => [field, "The server sets it. A request may only repeat it."]),
 );
 
-/** Each writable field without fields of its own, and its words if it is an enumeration. */
-function leaves(schema, at) {
+/** Flattens a schema into its writable leaf fields and their enum values. */
+function leafFields(schema, path) {
   if (schema.readOnly || schema.type === "null") return [];
-  if (schema.$ref) return leaves(schemas[schema.$ref.split("/").at(-1)], at);
-  if (schema.items) return leaves(schema.items, at);
-  const parts = schema.oneOf ?? schema.allOf ?? schema.anyOf;
-  if (parts) return parts.flatMap((part) => leaves(part, at));
-  if (!schema.properties) return [{ at, words: schema.enum ?? [] }];
-  return Object.entries(schema.properties).flatMap(([name, inner]) =>
-    leaves(inner, at ? `${at}.${name}` : name),
+  if (schema.$ref) return leafFields(schemas[schema.$ref.split("/").at(-1)], path);
+  if (schema.items) return leafFields(schema.items, path);
+
+  const subschemas = schema.oneOf ?? schema.allOf ?? schema.anyOf;
+  if (subschemas) return subschemas.flatMap((subschema) => leafFields(subschema, path));
+  if (!schema.properties) return [{ path, enumValues: schema.enum ?? [] }];
+
+  return Object.entries(schema.properties).flatMap(([name, property]) =>
+    leafFields(property, path ? `${path}.${name}` : name),
   );
 }
 
-const controls = (sections, list) =>
+const listControls = (sections, stepsPath) =>
   sections
-    .flatMap(({ options }) => options)
-    .flatMap(({ at, also = [], choices = [], steps }) =>
+    .flatMap(({ fields }) => fields)
+    .flatMap(({ path, otherPaths = [], choices = [], steps }) =>
       steps
-        ? controls(steps.sections, at)
-        : [at, ...also].map((field) => ({
-            at: field.replace(/^step/, list),
-            words: choices.map(([word]) => word),
+        ? listControls(steps.sections, path)
+        : [path, ...otherPaths].map((field) => ({
+            path: field.replace(/^step/, stepsPath),
+            enumValues: choices.map(([value]) => value),
           })),
     );
 
-const FIELDS = leaves(schemas.MonitorSpec, "");
-const CONTROLS = controls(SECTIONS);
+const API_FIELDS = leafFields(schemas.MonitorSpec, "");
+const CONTROLS = listControls(SECTIONS);
 
 test("each writable field of a monitor has a control or a reason", () => {
-  const lacking = FIELDS.map(({ at }) => at).filter(
-    (at) => !CONTROLS.some((control) => control.at === at),
+  const missingPaths = API_FIELDS.map(({ path }) => path).filter(
+    (path) => !CONTROLS.some((control) => control.path === path),
   );
-  assert.deepEqual(lacking, Object.keys(WITHOUT_CONTROL));
+  assert.deepEqual(missingPaths, Object.keys(EXEMPT_FIELDS));
 });
 
 test("each control has a field", () => {
   assert.deepEqual(
-    CONTROLS.filter(({ at }) => !FIELDS.some((field) => `${field.at}.`.startsWith(`${at}.`))),
+    CONTROLS.filter(
+      ({ path }) => !API_FIELDS.some((field) => `${field.path}.`.startsWith(`${path}.`)),
+    ),
     [],
   );
 });
 
-test("each word of an enumeration can be chosen", () => {
-  for (const { at, words } of FIELDS) {
-    const offered = CONTROLS.filter((control) => control.at === at).flatMap(
-      (control) => control.words,
+test("every enum value is selectable", () => {
+  for (const { path, enumValues } of API_FIELDS) {
+    const offered = CONTROLS.filter((control) => control.path === path).flatMap(
+      (control) => control.enumValues,
     );
     assert.deepEqual(
-      words.filter((word) => !offered.includes(word)),
+      enumValues.filter((value) => !offered.includes(value)),
       [],
-      at,
+      path,
     );
   }
 });
 
-test("another kind keeps shared fields and drops the others", () => {
-  const { set } = SECTIONS[0].options.find(({ at }) => at === "kind");
-  const shared = {
+test("changing the check type keeps only supported fields", () => {
+  const { set } = SECTIONS[0].fields.find(({ path }) => path === "kind");
+  const commonFields = {
     target: "a.test",
     title: "A",
     interval: "5m",
     policy: { quorum: { count: 3 }, failure_rate: false },
   };
+
   const http = {
-    ...shared,
+    ...commonFields,
     kind: "http",
     http: { method: "POST", verify: false, auth: { bearer: "t" } },
     expect: { body: "x" },
     agree: ["body"],
   };
-  assert.deepEqual(set(http, "icmp"), { ...shared, kind: "icmp" });
+
+  assert.deepEqual(set(http, "icmp"), { ...commonFields, kind: "icmp" });
   assert.deepEqual(set(http, "grpc"), {
-    ...shared,
+    ...commonFields,
     kind: "grpc",
     http: { auth: { bearer: "t" } },
     tls: { verify: false },
   });
 });
 
-const optionAt = (sections, field) =>
-  sections.flatMap(({ options }) => options).find(({ at }) => at === field);
+const findField = (sections, field) =>
+  sections.flatMap(({ fields }) => fields).find(({ path }) => path === field);
 
-test("a taken value alone is the url of a step, and anything around it makes a path", () => {
-  const { set } = optionAt(optionAt(SECTIONS, "flow.steps").steps.sections, "step.path");
+test("a lone variable sets a step's URL, and other text sets its path", () => {
+  const { set } = findField(findField(SECTIONS, "flow.steps").steps.sections, "step.path");
   const link = set({ step: {} }, "{{next}}");
+
   assert.deepEqual(link.step, { path: "", url: "{{next}}" });
-  for (const path of ["/{{next}}", "{{next}}/items", "{{a}}{{b}}"])
+  for (const path of ["/{{next}}", "{{next}}/items", "{{a}}{{b}}"]) {
     assert.deepEqual(set(link, path).step, { path });
+  }
 });
 
-test("graphql goes with its last value", () => {
-  const [query, variables] = ["query", "variables"].map(
-    (name) => optionAt(SECTIONS, `http.graphql.${name}`).set,
+test("clearing every GraphQL field removes the graphql object", () => {
+  const [setQuery, setVariables] = ["query", "variables"].map(
+    (name) => findField(SECTIONS, `http.graphql.${name}`).set,
   );
-  const both = variables(query({}, "{ a }"), { id: 1 });
-  assert.deepEqual(both.http.graphql, { query: "{ a }", variables: { id: 1 } });
-  assert.deepEqual(query(both, undefined).http.graphql, { query: "", variables: { id: 1 } });
-  assert.deepEqual(variables(query(both, undefined), undefined).http, {});
+  const spec = setVariables(setQuery({}, "{ a }"), { id: 1 });
+
+  assert.deepEqual(spec.http.graphql, { query: "{ a }", variables: { id: 1 } });
+  assert.deepEqual(setQuery(spec, undefined).http.graphql, { query: "", variables: { id: 1 } });
+  assert.deepEqual(setVariables(setQuery(spec, undefined), undefined).http, {});
 });

@@ -3,15 +3,15 @@ import { test } from "node:test";
 import { runnerImport } from "vite";
 
 const load = async (name) => (await runnerImport(`./src/monitor-form/${name}.ts`)).module;
-const { freeName, suggestedName, wholeTarget, withBody } = await load("normalise");
-const { readConnection } = await load("connection-string");
-const { wholeLabel } = await load("../parts/picker-input");
-const { hasLongTimeout, withoutJobs } = await load("../dashboard/bulk-interval");
-const { read, write } = await load("text");
-const { bodyValues, factValues } = await load("response-values");
+const { uniqueName, suggestedName, normaliseTarget, withBody } = await load("normalise");
+const { applyConnectionString } = await load("connection-string");
+const { withDefaultLabelValue } = await load("../parts/picker-input");
+const { timeoutExceedsInterval, excludeHeartbeats } = await load("../dashboard/bulk-interval");
+const { parseInput, formatInput } = await load("text");
+const { bodyValues, detailValues } = await load("response-values");
 
-test("a target gets its scheme or port, and a whole one stays", () => {
-  for (const [kind, typed, whole] of [
+test("target normalisation adds a missing scheme or port and is idempotent", () => {
+  for (const [kind, input, expected] of [
     ["http", "a.test/x?next=http://b.test", "https://a.test/x?next=http://b.test"],
     ["http", "a.test:8080", "http://a.test:8080"],
     ["websocket", "a.test", "wss://a.test"],
@@ -20,11 +20,15 @@ test("a target gets its scheme or port, and a whole one stays", () => {
     ["tls", "HTTPS://a.test:8443/x", "a.test:8443"],
     ["dns", "https://a.test/", "a.test"],
     ["heartbeat", "https://a.test/", "https://a.test/"],
-  ])
-    assert.deepEqual([wholeTarget(kind, typed), wholeTarget(kind, whole)], [whole, whole]);
+  ]) {
+    assert.deepEqual(
+      [normaliseTarget(kind, input), normaliseTarget(kind, expected)],
+      [expected, expected],
+    );
+  }
 });
 
-test("a name follows the title, or the host alone", () => {
+test("suggested names use the title, falling back to the target", () => {
   assert.equal(suggestedName({ title: "Käse (EU) – Home" }), "kase-eu-home");
   assert.equal(
     suggestedName({ title: "магазин", target: "https://me:secret@a.test/hook/secret" }),
@@ -33,41 +37,42 @@ test("a name follows the title, or the host alone", () => {
   assert.equal(suggestedName({ target: "https://me:se/cr#et@a.test/hook" }), "a-test-hook");
 });
 
-test("a JSON body gets its content type, unless it has another", () => {
+test("a JSON body sets Content-Type unless a custom type is present", () => {
   assert.deepEqual(withBody({}, "{").http.headers, { "Content-Type": "application/json" });
   assert.deepEqual(withBody(withBody({}, "{"), "{{uuid}}").http.headers, {});
   const headers = { "content-type": "application/ld+json" };
   assert.deepEqual(withBody({ http: { headers } }, "{").http.headers, headers);
 });
 
-test("line ends and backslashes of a dialogue survive an edit", () => {
-  const sent = " GET C:\\new\t\r\n";
-  assert.equal(read(write(sent, "escaped"), "escaped"), sent);
+test("escaped line endings and backslashes round-trip", () => {
+  const payload = " GET C:\\new\t\r\n";
+  assert.equal(parseInput(formatInput(payload, "escaped"), "escaped"), payload);
 });
 
-test("hidden values make no assertion", () => {
+test("redacted values do not generate assertions", () => {
   const assertions = bodyValues('{"token": "***", "***": 1, "in": [{"a-b": null}]}').map(
     ({ assertion }) => assertion,
   );
   assert.deepEqual(assertions, [undefined, undefined, 'response.json()["in"][0]["a-b"] == null']);
   assert.equal(
-    factValues({ dns: { answers: ['"a, b"'] } })[0].assertion,
+    detailValues({ dns: { answers: ['"a, b"'] } })[0].assertion,
     '"\\"a, b\\"" in dns.answers',
   );
 });
 
-test("a taken name gets the next free number, within the limit", () => {
-  const long = "a".repeat(63);
-  const taken = new Set(["a", "a-2", long]);
+test("duplicate names get a numeric suffix within the length limit", () => {
+  const longName = "a".repeat(63);
+  const existingNames = new Set(["a", "a-2", longName]);
+
   assert.deepEqual(
-    ["b", "a", long].map((name) => freeName(name, taken)),
-    ["b", "a-3", `${long.slice(2)}-2`],
+    ["b", "a", longName].map((name) => uniqueName(name, existingNames)),
+    ["b", "a-3", `${longName.slice(2)}-2`],
   );
 });
 
 test("a connection string fills in kind, host and login", () => {
   assert.deepEqual(
-    readConnection({ kind: "http", target: "postgres://u:p%40w@a.test:5433/db" }).spec,
+    applyConnectionString({ kind: "http", target: "postgres://u:p%40w@a.test:5433/db" }).spec,
     {
       kind: "postgres",
       target: "a.test:5433",
@@ -77,48 +82,53 @@ test("a connection string fills in kind, host and login", () => {
 });
 
 test("a connection string never weakens TLS", () => {
-  for (const [target, before, after] of [
+  for (const [target, initial, expected] of [
     ["mysql://a.test", undefined, "starttls"],
     ["mysql://a.test?ssl-mode=DISABLED", undefined, undefined],
     ["redis://a.test/0", undefined, undefined],
     ["rediss://a.test", undefined, "tls"],
     ["redis://a.test", "starttls", "tls"],
-  ])
+  ]) {
     assert.equal(
-      readConnection({ target, login: { security: before } }).spec.login?.security,
-      after,
+      applyConnectionString({ target, login: { security: initial } }).spec.login?.security,
+      expected,
       target,
     );
+  }
+
   assert.equal(
-    readConnection({ target: "postgres://a.test?sslmode=verify-full", tls: { verify: false } }).spec
-      .tls.verify,
+    applyConnectionString({
+      target: "postgres://a.test?sslmode=verify-full",
+      tls: { verify: false },
+    }).spec.tls.verify,
     undefined,
   );
   assert.match(
-    readConnection({ target: "postgres://a.test?sslrootcert=ca.pem" }).problem,
+    applyConnectionString({ target: "postgres://a.test?sslrootcert=ca.pem" }).problem,
     /sslrootcert/,
   );
 });
 
-test("a password that breaks its connection string is refused", () => {
-  for (const password of ["1#x", "1/x", "1?x", "%"])
+test("a connection string with an unescaped password is rejected", () => {
+  for (const password of ["1#x", "1/x", "1?x", "%"]) {
     assert.match(
-      readConnection({ target: `redis://u:${password}@a.test` }).problem,
+      applyConnectionString({ target: `redis://u:${password}@a.test` }).problem,
       /percent-encode/,
     );
+  }
 });
 
 test("a bare label gets the value yes", () => {
-  assert.deepEqual(["production", "team:web", "team:"].map(wholeLabel), [
+  assert.deepEqual(["production", "team:web", "team:"].map(withDefaultLabelValue), [
     "production:yes",
     "team:web",
     "team:",
   ]);
 });
 
-test("a new interval skips jobs, and lowers only timeouts that exceed it", () => {
+test("bulk interval changes skip heartbeats and detect excessive timeouts", () => {
   assert.deepEqual(
-    withoutJobs(
+    excludeHeartbeats(
       ["a", "b", "c"],
       new Map([
         ["a", { kind: "http" }],
@@ -127,9 +137,10 @@ test("a new interval skips jobs, and lowers only timeouts that exceed it", () =>
     ),
     ["a"],
   );
+
   const rules = ["must not exceed the interval (30s)", "must be at least 1s"];
   assert.deepEqual(
-    rules.map((rule) => hasLongTimeout({ errors: [{ field: "timeout", rule }] })),
+    rules.map((rule) => timeoutExceedsInterval({ errors: [{ field: "timeout", rule }] })),
     [true, false],
   );
 });

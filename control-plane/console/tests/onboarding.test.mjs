@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { isNetwork, safeDestination } = (await runnerImport("./src/regions/egress.ts")).module;
-const { typedCode } = (await runnerImport("./src/onboarding/setup-code.ts")).module;
+const { isIpOrCidr, safeDestination } = (await runnerImport("./src/regions/egress.ts")).module;
+const { parseSetupCode } = (await runnerImport("./src/onboarding/setup-code.ts")).module;
 
-test("only addresses and networks go into a command", () => {
+test("only valid IP addresses and CIDR ranges are accepted", () => {
   const networks = ["10.0.0.7", "10.0.0.0/8", "::1", "fd00::/8", "::ffff:10.0.0.7", "fd00::1/128"];
-  const others = [
+  const invalid = [
     "",
     "10.0.0",
     "10.0.0.7.",
@@ -24,7 +24,8 @@ test("only addresses and networks go into a command", () => {
     "$(id)",
     "::1]/[",
   ];
-  assert.deepEqual([...networks, ...others].filter(isNetwork), networks);
+
+  assert.deepEqual([...networks, ...invalid].filter(isIpOrCidr), networks);
 });
 
 test("a blocked destination is shown only if it is safe in a command", () => {
@@ -35,8 +36,8 @@ test("a blocked destination is shown only if it is safe in a command", () => {
   );
 });
 
-test("the setup code is taken alone or from its address", () => {
-  assert.deepEqual([" c0de ", "http://192.0.2.7:4000/#setup=c0de\n"].map(typedCode), [
+test("the setup code is parsed from plain text or a URL", () => {
+  assert.deepEqual([" c0de ", "http://192.0.2.7:4000/#setup=c0de\n"].map(parseSetupCode), [
     "c0de",
     "c0de",
   ]);

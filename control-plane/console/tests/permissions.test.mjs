@@ -1,60 +1,61 @@
-// `npm test` runs each file of this folder. Vite loads the TypeScript, which Node 20 cannot.
+// Permission checks. Tests load modules through Vite, because Node 20 can't import TypeScript.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { asksForPassword, mayChange, mayRotate, mayTakeOver } = (
+const { showsPasswordFields, mayManageUser, mayRotateSecret, mayTakeOverToken } = (
   await runnerImport("./src/auth/permissions.ts")
 ).module;
 
-test("only an owner changes an owner", () => {
+test("only an owner can manage another owner", () => {
   const owner = { id: "2", role: "owner" };
-  assert.equal(mayChange({ id: "1", role: "owner" }, owner), true);
-  assert.equal(mayChange({ id: "1", role: "admin" }, owner), false);
+  assert.equal(mayManageUser({ id: "1", role: "owner" }, owner), true);
+  assert.equal(mayManageUser({ id: "1", role: "admin" }, owner), false);
 });
 
-test("an admin changes every other role", () => {
+test("an admin can manage viewers, editors and admins", () => {
   for (const role of ["viewer", "editor", "admin"]) {
-    assert.equal(mayChange({ id: "1", role: "admin" }, { id: "2", role }), true, role);
+    assert.equal(mayManageUser({ id: "1", role: "admin" }, { id: "2", role }), true, role);
   }
 });
 
-test("nobody changes their own role", () => {
+test("users cannot change their own role", () => {
   for (const role of ["admin", "owner"]) {
-    assert.equal(mayChange({ id: "1", role }, { id: "1", role }), false, role);
+    assert.equal(mayManageUser({ id: "1", role }, { id: "1", role }), false, role);
   }
 });
 
-test("a token of another person or of one who left can be taken over", () => {
+test("tokens of other or removed users can be taken over", () => {
   const me = { email: "admin@example.com" };
-  assert.equal(mayTakeOver(me, "editor@example.com"), true);
-  assert.equal(mayTakeOver(me, null), true);
-  assert.equal(mayTakeOver(me, "admin@example.com"), false);
+  assert.equal(mayTakeOverToken(me, "editor@example.com"), true);
+  assert.equal(mayTakeOverToken(me, null), true);
+  assert.equal(mayTakeOverToken(me, "admin@example.com"), false);
 });
 
-test("no token can be taken over before the own account is known", () => {
-  assert.equal(mayTakeOver(undefined, "editor@example.com"), false);
+test("tokens cannot be taken over until the current user has loaded", () => {
+  assert.equal(mayTakeOverToken(undefined, "editor@example.com"), false);
 });
 
-test("sign-in without passwords shows their fields only on request", () => {
-  assert.equal(asksForPassword({ passwords: false }, false), false);
-  assert.equal(asksForPassword({ passwords: false }, true), true);
+test("password fields are hidden by default when password sign-in is disabled", () => {
+  assert.equal(showsPasswordFields({ passwords: false }, false), false);
+  assert.equal(showsPasswordFields({ passwords: false }, true), true);
 });
 
-test("sign-in asks for a password where passwords are allowed or the methods are unknown", () => {
-  assert.equal(asksForPassword({ passwords: true }, false), true);
-  assert.equal(asksForPassword(undefined, false), true);
+test("password fields are shown if passwords are enabled or methods are loading", () => {
+  assert.equal(showsPasswordFields({ passwords: true }, false), true);
+  assert.equal(showsPasswordFields(undefined, false), true);
 });
 
-test("editors and admins rotate an entered value, and nobody one from a source", () => {
-  for (const [role, may] of [
+test("editors can rotate a secret unless it comes from a secret manager", () => {
+  for (const [role, isAllowed] of [
     ["viewer", false],
     ["editor", true],
     ["admin", true],
     ["owner", true],
   ]) {
-    assert.equal(mayRotate({ role }, { source: null }), may, role);
-    assert.equal(mayRotate({ role }, { source: "aws:shop" }), false, role);
+    assert.equal(mayRotateSecret({ role }, { source: null }), isAllowed, role);
+    assert.equal(mayRotateSecret({ role }, { source: "aws:shop" }), false, role);
   }
-  assert.equal(mayRotate(undefined, { source: null }), false);
+
+  assert.equal(mayRotateSecret(undefined, { source: null }), false);
 });

@@ -1,53 +1,57 @@
-// The order and badges of objectives, and the periods of reports.
+// SLO sorting and badges, and report periods.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
-const { budgetBadge, budgetText, byBudget, exactPercent } = (
+const { budgetBadge, describeBudget, compareByBudget, exactPercent } = (
   await runnerImport("./src/slos/budget.ts")
 ).module;
 const { periodQuery, recentMonths } = (await runnerImport("./src/reports/period.ts")).module;
 
-const objective = (status, left, more) => ({
+const makeObjective = (status, left, overrides) => ({
   name: status,
   target: 99.9,
   state: {
     budget: { status, left, achieved: 0.999 },
     monitors: 2,
     monitors_without_data: 0,
-    ...more,
+    ...overrides,
   },
 });
 
 test("an objective is green only if it is met with all data and no incident", () => {
-  assert.equal(budgetBadge(objective("met", 1))[0], "up");
-  const doubts = [
+  assert.equal(budgetBadge(makeObjective("met", 1))[0], "up");
+  const uncertainStates = [
     { monitors: 0 },
     { monitors_without_data: 1 },
     { monitors_without_data: 2 },
     { incident: "id" },
     { budget: { status: "met", achieved: 0.998999 } },
   ];
-  for (const one of [
+  for (const objective of [
     { state: null },
-    objective("unknown", null),
-    objective("missed", -1),
-    ...doubts.map((more) => objective("met", 1, more)),
+    makeObjective("unknown", null),
+    makeObjective("missed", -1),
+    ...uncertainStates.map((overrides) => makeObjective("met", 1, overrides)),
   ]) {
-    assert.notEqual(budgetBadge(one)[0], "up", JSON.stringify(one));
+    assert.notEqual(budgetBadge(objective)[0], "up", JSON.stringify(objective));
   }
 });
 
-test("objectives without a budget stand between missed and met ones", () => {
-  const all = [objective("met", 0.1), objective("unknown", null), objective("missed", -0.1)];
+test("SLOs without a budget sort between missed and met SLOs", () => {
+  const objectives = [
+    makeObjective("met", 0.1),
+    makeObjective("unknown", null),
+    makeObjective("missed", -0.1),
+  ];
   assert.deepEqual(
-    all.sort(byBudget).map(({ name }) => name),
+    objectives.sort(compareByBudget).map(({ name }) => name),
     ["missed", "unknown", "met"],
   );
 });
 
-test("an achieved share is never rounded up to its target", () => {
+test("the achieved percentage is never rounded up to the target", () => {
   assert.deepEqual([0.999999, 0.998999, 0.29, null].map(exactPercent), [
     "99.9999%",
     "99.8999%",
@@ -57,18 +61,18 @@ test("an achieved share is never rounded up to its target", () => {
 });
 
 test("a period includes its last day", () => {
-  assert.deepEqual(periodQuery({ first: "2028-02-29", last: "2028-02-29" }), {
+  assert.deepEqual(periodQuery({ startDate: "2028-02-29", endDate: "2028-02-29" }), {
     from: "2028-02-29",
     to: "2028-03-01",
   });
   assert.throws(
-    () => periodQuery({ first: "2028-03-01", last: "2028-02-29" }),
+    () => periodQuery({ startDate: "2028-03-01", endDate: "2028-02-29" }),
     /before the start date/,
   );
-  assert.throws(() => periodQuery({ first: "2028-03-01", last: "" }), /Enter/);
+  assert.throws(() => periodQuery({ startDate: "2028-03-01", endDate: "" }), /Enter/);
 });
 
-test("the months before the 31st include the short ones", () => {
+test("recent months do not skip short months on the 31st", () => {
   assert.deepEqual(recentMonths("2027-03-31").slice(0, 4), [
     "2027-03",
     "2027-02",
@@ -77,9 +81,9 @@ test("the months before the 31st include the short ones", () => {
   ]);
 });
 
-test("a budget says what the target allows, and why it is small while the window lacks data", () => {
-  const text = (bad_seconds, days, status) =>
-    budgetText({
+test("the budget description includes allowed downtime and data coverage", () => {
+  const describe = (bad_seconds, days, status) =>
+    describeBudget({
       target: 99.9,
       window: "30d",
       state: {
@@ -92,12 +96,13 @@ test("a budget says what the target allows, and why it is small while the window
         },
       },
     });
+
   assert.equal(
-    text(2280, 7, "missed"),
+    describe(2280, 7, "missed"),
     "The 99.9% target allows 10m 4s of downtime in the 7d with data. Used: 38m. The error budget is exhausted.",
   );
   assert.equal(
-    text(600, 30, "met"),
+    describe(600, 30, "met"),
     "The 99.9% target allows 43m 12s of downtime in this window. Used: 10m.",
   );
 });

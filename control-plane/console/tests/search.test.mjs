@@ -1,17 +1,19 @@
-// The order of what Ctrl K finds.
+// Search result ranking.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { index, rank } = (await runnerImport("./src/search/rank.ts")).module;
+const { indexEntry, rankEntries } = (await runnerImport("./src/search/rank.ts")).module;
 const { pageEntries } = (await runnerImport("./src/search/pages.ts")).module;
 const { MONITOR_SETTINGS, settingEntries } = (await runnerImport("./src/search/settings.ts"))
   .module;
 
-const entry = (kind, name, more) => ({ kind, name, to: `${kind} ${name}`, ...more });
-const find = (entries, text) => rank(entries.map(index), text).shown.map(({ to }) => to);
+const entry = (kind, name, overrides) => ({ kind, name, to: `${kind} ${name}`, ...overrides });
 
-test("an exact name comes before a beginning, a word and a part of one", () => {
+const search = (entries, text) =>
+  rankEntries(entries.map(indexEntry), text).results.map(({ to }) => to);
+
+test("exact matches rank above prefix, word and substring matches", () => {
   const entries = [
     entry("Monitor", "shops"),
     entry("Monitor", "eu-ops"),
@@ -19,7 +21,7 @@ test("an exact name comes before a beginning, a word and a part of one", () => {
     entry("API token", "Ops"),
     entry("Monitor", "web"),
   ];
-  assert.deepEqual(find(entries, "ops"), [
+  assert.deepEqual(search(entries, "ops"), [
     "API token Ops",
     "Monitor ops-api",
     "Monitor eu-ops",
@@ -32,32 +34,34 @@ test("a monitor is found by its title and by its name, in any spelling", () => {
     entry("Monitor", "Orders (new)"),
     entry("Monitor", "Order service", { aliases: ["orders-api"] }),
   ];
-  for (const text of ["Orders API", "order service", "api orders"])
-    assert.deepEqual(find(entries, text), ["Monitor Order service"], text);
+  for (const text of ["Orders API", "order service", "api orders"]) {
+    assert.deepEqual(search(entries, text), ["Monitor Order service"], text);
+  }
 });
 
-test("the kind narrows equal names, but lists nothing by itself", () => {
+test("a resource kind narrows a query but does not match on its own", () => {
   const entries = [entry("Channel", "ops"), entry("Route", "ops"), entry("Route", "web")];
-  assert.deepEqual(find(entries, "route ops"), ["Route ops"]);
-  assert.deepEqual(find(entries, "route"), []);
+  assert.deepEqual(search(entries, "route ops"), ["Route ops"]);
+  assert.deepEqual(search(entries, "route"), []);
 });
 
-test("ten thousand monitors hide neither a channel nor the manual, and the rest is counted", () => {
+test("many matching monitors do not crowd out other results", () => {
   const monitors = Array.from({ length: 10_000 }, (_, number) =>
     entry("Monitor", `shop-${number}`),
   );
-  const { shown, more } = rank(
-    [entry("Manual", "Shop"), ...monitors, entry("Channel", "the shop")].map(index),
+  const { results, hiddenCount } = rankEntries(
+    [entry("Manual", "Shop"), ...monitors, entry("Channel", "the shop")].map(indexEntry),
     "shop",
   );
+
   assert.deepEqual(
-    shown.slice(-2).map(({ kind }) => kind),
+    results.slice(-2).map(({ kind }) => kind),
     ["Channel", "Manual"],
   );
-  assert.equal(shown.length + more, 10_002);
+  assert.equal(results.length + hiddenCount, 10_002);
 });
 
-test("the manual lists titles, then headings, then pages by how often they use the word", () => {
+test("manual results rank by title, then heading, then word frequency", () => {
   const entries = [
     entry("Manual", "Install", { topics: "package agent" }),
     entry("Manual", "Regions", { topics: "agent package" }),
@@ -65,7 +69,7 @@ test("the manual lists titles, then headings, then pages by how often they use t
     entry("Manual", "Run agents"),
     entry("Manual", "Drain", { isSection: true, note: "Run agents" }),
   ];
-  assert.deepEqual(find(entries, "agent"), [
+  assert.deepEqual(search(entries, "agent"), [
     "Manual Run agents",
     "Manual Agent",
     "Manual Regions",
@@ -73,7 +77,7 @@ test("the manual lists titles, then headings, then pages by how often they use t
   ]);
 });
 
-test("the words that people type lead to their pages", () => {
+test("keywords find their pages", () => {
   const pages = {
     alert: "/notifications",
     Slack: "/notifications",
@@ -83,20 +87,21 @@ test("the words that people type lead to their pages", () => {
     SLO: "/objectives",
     mute: "/maintenance",
   };
-  for (const [word, to] of Object.entries(pages))
+  for (const [word, to] of Object.entries(pages)) {
     assert.equal(
-      find(
+      search(
         pageEntries(() => true),
         word,
       )[0],
       to,
       word,
     );
+  }
 });
 
-test("a viewer finds no page of an admin", () => {
+test("admin pages are hidden from viewers", () => {
   assert.deepEqual(
-    find(
+    search(
       pageEntries((role) => role === "viewer"),
       "invite",
     ),
@@ -119,14 +124,15 @@ test("features are found by their usual names", () => {
     "2fa": "#two-factor",
     "dark mode": "#display",
   };
-  for (const [text, ending] of Object.entries(destinations))
-    assert.ok(find(entries, text)[0]?.endsWith(ending), `${text}: ${find(entries, text)}`);
+  for (const [text, suffix] of Object.entries(destinations)) {
+    assert.ok(search(entries, text)[0]?.endsWith(suffix), `${text}: ${search(entries, text)}`);
+  }
 });
 
 test("every monitor setting links to a field that the form shows", () => {
-  const linked = new Set(settingEntries(() => true).map(({ name }) => name));
+  const linkedNames = new Set(settingEntries(() => true).map(({ name }) => name));
   assert.deepEqual(
-    MONITOR_SETTINGS.filter(([name]) => !linked.has(name)),
+    MONITOR_SETTINGS.filter(([name]) => !linkedNames.has(name)),
     [],
   );
 });
@@ -138,11 +144,11 @@ test("a setting opens the current monitor only if its check type supports the se
     path: "/monitors/7/edit",
   });
   assert.deepEqual(
-    ["retry", "keyword"].map((text) => find(entries, text)[0].split("#")[0]),
+    ["retry", "keyword"].map((text) => search(entries, text)[0].split("#")[0]),
     ["/monitors/7/edit", "/monitors/new"],
   );
   assert.deepEqual(
-    find(
+    search(
       settingEntries((role) => role === "viewer"),
       "retry",
     ),

@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { draftOf, matches, newSecret, secretChange } = (await runnerImport("./src/secrets/draft.ts"))
-  .module;
-const MANAGED = { name: "SHOP", hosts: ["a.test", "b.test"], source: "vault:shop#token" };
+const { toSecretDraft, matchesFilter, toCreateRequest, toUpdateRequest } = (
+  await runnerImport("./src/secrets/draft.ts")
+).module;
+
+const MANAGED_SECRET = { name: "SHOP", hosts: ["a.test", "b.test"], source: "vault:shop#token" };
 
 test("a new secret sends either its value or its source", () => {
   const draft = {
@@ -13,25 +15,28 @@ test("a new secret sends either its value or its source", () => {
     value: " two\nlines ",
     source: "aws:shop",
   };
+
   const hosts = ["a.test", "b.test", "c.test"];
-  assert.deepEqual(newSecret({ ...draft, isManaged: false }), {
+
+  assert.deepEqual(toCreateRequest({ ...draft, isManaged: false }), {
     name: "SHOP",
     hosts,
     value: " two\nlines ",
   });
-  assert.deepEqual(newSecret({ ...draft, isManaged: true }), {
+  assert.deepEqual(toCreateRequest({ ...draft, isManaged: true }), {
     name: "SHOP",
     hosts,
     source: "aws:shop",
   });
 });
 
-test("a change sends a value only if one is typed and the secret has no source", () => {
-  const { hosts, source } = MANAGED;
-  const draft = draftOf(MANAGED);
-  assert.deepEqual(secretChange({ ...draft, value: "next" }), { hosts, source });
-  assert.deepEqual(secretChange({ ...draft, isManaged: false }), { hosts, source: null });
-  assert.deepEqual(secretChange({ ...draft, isManaged: false, value: "next" }), {
+test("an update includes the value only if it was entered manually", () => {
+  const { hosts, source } = MANAGED_SECRET;
+  const draft = toSecretDraft(MANAGED_SECRET);
+
+  assert.deepEqual(toUpdateRequest({ ...draft, value: "next" }), { hosts, source });
+  assert.deepEqual(toUpdateRequest({ ...draft, isManaged: false }), { hosts, source: null });
+  assert.deepEqual(toUpdateRequest({ ...draft, isManaged: false, value: "next" }), {
     hosts,
     source: null,
     value: "next",
@@ -39,7 +44,8 @@ test("a change sends a value only if one is typed and the secret has no source",
 });
 
 test("the filter needs every word in the name, hosts or source", () => {
-  for (const text of ["", "shop", "B.TEST vault:"])
-    assert.equal(matches(MANAGED, text), true, text);
-  assert.equal(matches(MANAGED, "shop aws:"), false);
+  for (const text of ["", "shop", "B.TEST vault:"]) {
+    assert.equal(matchesFilter(MANAGED_SECRET, text), true, text);
+  }
+  assert.equal(matchesFilter(MANAGED_SECRET, "shop aws:"), false);
 });

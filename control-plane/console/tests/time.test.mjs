@@ -8,7 +8,7 @@ globalThis.localStorage = { getItem: () => null };
 const { duration, full, span, stamp } = (await runnerImport("./src/time.ts")).module;
 const { incidentQuery, isRangeReversed } = (await runnerImport("./src/incidents/query.ts")).module;
 
-const queryOf = (search, isUtc = false) => incidentQuery(new URLSearchParams(search), isUtc);
+const parseQuery = (search, isUtc = false) => incidentQuery(new URLSearchParams(search), isUtc);
 
 test("elapsed times have at most two units, and settings are exact", () => {
   assert.deepEqual(
@@ -31,23 +31,25 @@ test("a time on another day includes its date", () => {
     "2026-12-31T20:00:00Z",
   ];
   assert.deepEqual(
-    times.map((at) => stamp(at, Date.parse("2027-01-02T09:00:00Z"))),
+    times.map((timestamp) => stamp(timestamp, Date.parse("2027-01-02T09:00:00Z"))),
     ["09:59:30", "07:00", "1 Jan, 21:00", "31 Dec 2026, 21:00"],
   );
 });
 
 test("a date range covers whole days, even across a daylight saving change", () => {
-  const { since, until } = queryOf("from=2027-03-28&to=2027-03-28");
+  const { since, until } = parseQuery("from=2027-03-28&to=2027-03-28");
   assert.deepEqual([since, until], ["2027-03-27T23:00:00.000Z", "2027-03-28T22:00:00.000Z"]);
-  assert.equal(queryOf("to=2027-03-28", true).until, "2027-03-29T00:00:00.000Z");
+  assert.equal(parseQuery("to=2027-03-28", true).until, "2027-03-29T00:00:00.000Z");
 });
 
 test("invalid dates are ignored, and a reversed range is detected", () => {
-  for (const date of ["soon", "2027-13-45", "0002-01-01"])
-    assert.equal(queryOf(`from=${date}`).since, undefined);
+  for (const date of ["soon", "2027-13-45", "0002-01-01"]) {
+    assert.equal(parseQuery(`from=${date}`).since, undefined);
+  }
+
   assert.deepEqual(
     ["from=2027-01-02&to=2027-01-01", "from=2027-01-01&to=2027-01-01"].map((search) =>
-      isRangeReversed(queryOf(search)),
+      isRangeReversed(parseQuery(search)),
     ),
     [true, false],
   );

@@ -33,7 +33,7 @@ async function saveUnchanged({ id, name }) {
   assert.deepEqual(await saveMonitor(page), before);
 }
 
-for (const [kind] of SECTIONS[0].options[0].choices) {
+for (const [kind] of SECTIONS[0].fields[0].choices) {
   for (const [variant, spec] of monitorsWithAllFields(kind).entries()) {
     const monitor = await callApi("POST", "/monitors", spec);
     await callApi("PUT", `/monitors/${monitor.id}`, withNonDefaultValues(spec));

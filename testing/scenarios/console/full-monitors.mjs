@@ -9,8 +9,8 @@ const { runnerImport } = await import(createRequire(join(MODULES, "x.js")).resol
 const importFormModule = async (file) =>
   (await runnerImport(join(MODULES, "src/monitor-form", file), { root: MODULES })).module;
 export const { SECTIONS } = await importFormModule("fields/index.ts");
-const { getOption, isOf, setOption } = await importFormModule("field.ts");
-const { exampleOf, read, write } = await importFormModule("text.ts");
+const { getFieldValue, appliesToKind, setFieldValue } = await importFormModule("field.ts");
+const { formatExample, parseInput, formatInput } = await importFormModule("text.ts");
 
 const pem = execFileSync(
   "openssl",
@@ -64,53 +64,57 @@ const EXCLUSIVE_FIELDS = [
  */
 const VARIANT_COUNT = 5;
 
-const optionsForKind = (sections, kind) =>
+const fieldsForKind = (sections, kind) =>
   sections
-    .flatMap(({ options }) => options)
-    .filter((option) => isOf(option, kind) && option.at !== "kind");
+    .flatMap(({ fields }) => fields)
+    .filter((field) => appliesToKind(field, kind) && field.path !== "kind");
 
-function sampleValue(option, kind, variant, unused) {
-  const { at, as, choices, steps } = option;
-  if (at in VALUE_OVERRIDES) return VALUE_OVERRIDES[at];
+function sampleValue(field, kind, variant, unused) {
+  const { path, control, choices, steps } = field;
+  if (path in VALUE_OVERRIDES) return VALUE_OVERRIDES[path];
   if (steps)
     return Array.from(
       { length: VARIANT_COUNT },
       (_, stepVariant) =>
-        fillAllOptions({ step: steps.fresh([]) }, steps.sections, kind, stepVariant, unused).step,
+        fillAllFields({ step: steps.createStep([]) }, steps.sections, kind, stepVariant, unused)
+          .step,
     );
-  if (as === "yes") return !option.usual;
-  if (as === "several") return choices.map(([word]) => word);
+  if (control === "checkbox") return !field.defaultValue;
+  if (control === "multiselect") return choices.map(([value]) => value);
   if (choices)
-    return choices.at(at === "step" ? variant : at.endsWith("auth") ? variant + 1 : -1)[0];
-  if (["rows", "pairs", "headers"].includes(as)) return option.example;
-  const value = read(write(option.usual, as) || exampleOf(option) || "some-text", as);
-  return at === "name" || at === "step.name" ? `${value}-${kind}-${variant}` : value;
+    return choices.at(path === "step" ? variant : path.endsWith("auth") ? variant + 1 : -1)[0];
+  if (["rows", "pairs", "headers"].includes(control)) return field.example;
+  const value = parseInput(
+    formatInput(field.defaultValue, control) || formatExample(field) || "some-text",
+    control,
+  );
+  return path === "name" || path === "step.name" ? `${value}-${kind}-${variant}` : value;
 }
 
-function fillAllOptions(initial, sections, kind, variant, unused) {
-  return optionsForKind(sections, kind).reduce((scope, option) => {
-    if (EXCLUSIVE_FIELDS[variant % 2].includes(option.at) || option.when?.(scope) === false)
-      return scope;
-    unused.delete(option);
-    return setOption(scope, option, sampleValue(option, kind, variant, unused));
+function fillAllFields(initial, sections, kind, variant, unused) {
+  return fieldsForKind(sections, kind).reduce((values, field) => {
+    if (EXCLUSIVE_FIELDS[variant % 2].includes(field.path) || field.isVisible?.(values) === false)
+      return values;
+    unused.delete(field);
+    return setFieldValue(values, field, sampleValue(field, kind, variant, unused));
   }, initial);
 }
 
 /** Returns enough monitors of this kind to set each of its fields at least once. */
 export function monitorsWithAllFields(kind) {
   const unused = new Set(
-    optionsForKind(SECTIONS, kind).flatMap((option) => [
-      option,
-      ...optionsForKind(option.steps?.sections ?? [], kind),
+    fieldsForKind(SECTIONS, kind).flatMap((field) => [
+      field,
+      ...fieldsForKind(field.steps?.sections ?? [], kind),
     ]),
   );
   const monitors = [];
   while (unused.size > 0) {
     assert.ok(
       monitors.length < VARIANT_COUNT,
-      `${kind} never shows ${[...unused].map(({ at }) => at)}`,
+      `${kind} never shows ${[...unused].map(({ path }) => path)}`,
     );
-    monitors.push(fillAllOptions({ kind }, SECTIONS, kind, monitors.length, unused));
+    monitors.push(fillAllFields({ kind }, SECTIONS, kind, monitors.length, unused));
   }
   return monitors;
 }
@@ -125,18 +129,18 @@ function differentValue(value) {
 }
 
 /** Replaces default values with other values, so that a test notices if a field is dropped. */
-export function withNonDefaultValues(scope, kind = scope.kind, sections = SECTIONS) {
-  return optionsForKind(sections, kind).reduce((next, option) => {
-    const { as = "word", usual, steps } = option;
-    const value = getOption(next, option);
+export function withNonDefaultValues(values, kind = values.kind, sections = SECTIONS) {
+  return fieldsForKind(sections, kind).reduce((next, field) => {
+    const { control = "trimmed", defaultValue, steps } = field;
+    const value = getFieldValue(next, field);
     if (steps)
-      return setOption(
+      return setFieldValue(
         next,
-        option,
+        field,
         value.map((step) => withNonDefaultValues({ step }, kind, steps.sections).step),
       );
-    return usual && value && ["word", "number", "share", "list"].includes(as)
-      ? setOption(next, option, differentValue(value))
+    return defaultValue && value && ["trimmed", "number", "percentage", "list"].includes(control)
+      ? setFieldValue(next, field, differentValue(value))
       : next;
-  }, scope);
+  }, values);
 }

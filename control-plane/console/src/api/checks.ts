@@ -1,40 +1,57 @@
-// The newest checks of the monitors that are in sight.
+// Loads and caches the latest checks of the monitors that are on screen.
 import { signal } from "@preact/signals";
 import { answer, api } from "./client";
 import type { BoardCheck, BoardItem } from "./types";
 
-const MOST = 50;
-const FRESH_MS = 9000;
-/** Monitors that were scrolled past are forgotten beyond this number. */
-const KEPT = 500;
+const MAX_MONITORS_PER_REQUEST = 50;
+const CACHE_TTL_MS = 9000;
+const MAX_CACHED_MONITORS = 500;
 
-export const newestChecks = signal(new Map<string, BoardCheck[]>());
-const asked = new Map<string, { at: number; states: string }>();
+export const latestChecks = signal(new Map<string, BoardCheck[]>());
+const lastRequests = new Map<string, { requestedAt: number; states: string }>();
 
-/** Changes with the verdict, and with the state in any region. */
-export const statesOf = ({ verdict, seats }: BoardItem): string =>
-  `${verdict} ${seats.map((seat) => seat?.state)}`;
+/** A cache key that changes whenever the monitor's verdict or a region's state changes. */
+export const statusKey = ({ verdict, seats }: BoardItem): string =>
+  `${verdict} ${seats.map((regionStatus) => regionStatus?.state)}`;
 
-export async function wantChecks(monitors: BoardItem[]): Promise<void> {
-  const at = Date.now();
+export async function loadLatestChecks(monitors: BoardItem[]): Promise<void> {
+  const requestedAt = Date.now();
+
   const isFresh = (monitor: BoardItem): boolean =>
-    asked.get(monitor.id)?.states === statesOf(monitor) &&
-    at - (asked.get(monitor.id)?.at ?? 0) < FRESH_MS;
-  const due = monitors.filter((monitor) => !isFresh(monitor)).slice(0, MOST);
-  if (due.length === 0) return;
-  for (const monitor of due) asked.set(monitor.id, { at, states: statesOf(monitor) });
-  const loaded = await answer(
-    api.GET("/board/checks", { params: { query: { monitor: due.map(({ id }) => id).join(",") } } }),
+    lastRequests.get(monitor.id)?.states === statusKey(monitor) &&
+    requestedAt - (lastRequests.get(monitor.id)?.requestedAt ?? 0) < CACHE_TTL_MS;
+
+  const staleMonitors = monitors
+    .filter((monitor) => !isFresh(monitor))
+    .slice(0, MAX_MONITORS_PER_REQUEST);
+  if (staleMonitors.length === 0) return;
+
+  for (const monitor of staleMonitors) {
+    lastRequests.set(monitor.id, { requestedAt, states: statusKey(monitor) });
+  }
+
+  const response = await answer(
+    api.GET("/board/checks", {
+      params: { query: { monitor: staleMonitors.map(({ id }) => id).join(",") } },
+    }),
   ).catch(() => null);
-  const next = new Map(newestChecks.value);
-  // A slow answer must not replace that of a later request. After a failure, old checks must not pass for the newest.
-  for (const { id } of due.filter((monitor) => asked.get(monitor.id)?.at === at)) {
-    next.delete(id);
-    if (loaded) next.set(id, loaded.items.find(({ monitor }) => monitor === id)?.checks ?? []);
+  const updatedChecks = new Map(latestChecks.value);
+
+  // Skip monitors that have been requested again in the meantime. If the request failed, drop the
+  // cached checks so that they aren't shown as current.
+  for (const { id } of staleMonitors.filter(
+    (monitor) => lastRequests.get(monitor.id)?.requestedAt === requestedAt,
+  )) {
+    updatedChecks.delete(id);
+    if (response) {
+      updatedChecks.set(id, response.items.find(({ monitor }) => monitor === id)?.checks ?? []);
+    }
   }
-  for (const id of [...next.keys()].slice(0, -KEPT)) {
-    next.delete(id);
-    asked.delete(id);
+
+  for (const id of [...updatedChecks.keys()].slice(0, -MAX_CACHED_MONITORS)) {
+    updatedChecks.delete(id);
+    lastRequests.delete(id);
   }
-  newestChecks.value = next;
+
+  latestChecks.value = updatedChecks;
 }

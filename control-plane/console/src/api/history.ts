@@ -1,6 +1,6 @@
 // Uptime of the monitors that are in sight. It is asked for again when it is old, or when a verdict changes.
 import { signal } from "@preact/signals";
-import { type Asked, isDue } from "../dashboard/uptime-cache";
+import { type UptimeRequest, needsRefresh } from "../dashboard/uptime-cache";
 import { answer, api } from "./client";
 import type { BoardItem, MonitorHistory } from "./types";
 
@@ -8,17 +8,17 @@ const MOST = 50;
 
 export interface LoadedHistory {
   history: MonitorHistory;
-  asked: Asked;
+  asked: UptimeRequest;
 }
 
 export const histories = signal(new Map<string, LoadedHistory>());
-const newest = new Map<string, Asked>();
+const newest = new Map<string, UptimeRequest>();
 
 const isFailing = ({ verdict, seats }: BoardItem): boolean => verdict === "down" || seats.some((seat) => seat?.state === "down");
 
 export async function wantHistory(monitors: BoardItem[]): Promise<void> {
   const at = Date.now();
-  const due = monitors.filter((monitor) => isDue(newest.get(monitor.id), monitor, at, isFailing(monitor))).slice(0, MOST);
+  const due = monitors.filter((monitor) => needsRefresh(newest.get(monitor.id), monitor, at, isFailing(monitor))).slice(0, MOST);
   if (due.length === 0) return;
   const wanted = new Map(due.map(({ id, verdict, since }) => [id, { at, verdict, since }]));
   for (const [id, asked] of wanted) newest.set(id, asked);

@@ -5,9 +5,12 @@ import { sharedCause } from "../incidents/summary";
 import { type Loaded, all, useLoad, useRead } from "./load";
 import type { Incident, PageIncident } from "./types";
 
-const MOST = 100;
+const MAX_INCIDENTS = 100;
 const REFRESH_SECONDS = 5;
-/** These bound the dashboard's requests. Monitors in further or larger groups are listed individually. */
+/**
+ * These bound the dashboard's requests. Monitors in further or larger groups are listed
+ * individually.
+ */
 const MAX_LOADED_GROUPS = 8;
 const MAX_LOADED_MEMBERS = 2000;
 const MEMBERS_REFRESH_SECONDS = 15;
@@ -16,27 +19,28 @@ const NO_MEMBERS: Incident[] = [];
 export const useOpenIncidents = (): Loaded<PageIncident> =>
   useLoad(
     "/incidents",
-    { query: { state: "unresolved", collapse: true, limit: MOST } },
+    { query: { state: "unresolved", collapse: true, limit: MAX_INCIDENTS } },
     REFRESH_SECONDS,
   );
 
-export const OpenIncidents = createContext<Pick<Loaded<PageIncident>, "data" | "error">>({
+export const OpenIncidentsContext = createContext<Pick<Loaded<PageIncident>, "data" | "error">>({
   data: undefined,
   error: "",
 });
 
 /** The open incidents of these comma-separated teams, or all of them if `team` is empty. */
 export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data" | "error"> {
-  const everybody = useContext(OpenIncidents);
-  const selected = useLoad(
+  const allIncidents = useContext(OpenIncidentsContext);
+  const teamIncidents = useLoad(
     "/incidents",
-    team ? { query: { state: "unresolved", collapse: true, limit: MOST, team } } : null,
+    team ? { query: { state: "unresolved", collapse: true, limit: MAX_INCIDENTS, team } } : null,
     REFRESH_SECONDS,
   );
-  return team ? selected : everybody;
+
+  return team ? teamIncidents : allIncidents;
 }
 
-/** Loads the unresolved incidents in the groups that `causes` represent. */
+/** Loads the unresolved members of the groups that the given incidents belong to. */
 export function useGroupMembers(causes: Incident[]): Incident[] {
   let total = 0;
   const groups = causes
@@ -46,17 +50,20 @@ export function useGroupMembers(causes: Incident[]): Incident[] {
       total += unresolved_count;
       return total <= MAX_LOADED_MEMBERS;
     });
+
   const key = groups.map(({ id, unresolved_count }) => `${id} ${unresolved_count}`).join();
-  const read = async (): Promise<Incident[]> =>
+
+  const fetchMembers = async (): Promise<Incident[]> =>
     (
       await Promise.all(
         groups.map(({ id }) => all("/incidents", { group: id, state: "unresolved" })),
       )
     ).flat();
-  const { data, error } = useRead(key || null, read, MEMBERS_REFRESH_SECONDS);
+
+  const { data, error } = useRead(key || null, fetchMembers, MEMBERS_REFRESH_SECONDS);
 
   // Keep the previous members while a changed group loads, so that its row doesn't flicker.
-  const latest = useRef(NO_MEMBERS);
-  latest.current = !key || error ? NO_MEMBERS : (data ?? latest.current);
-  return latest.current;
+  const latestMembers = useRef(NO_MEMBERS);
+  latestMembers.current = !key || error ? NO_MEMBERS : (data ?? latestMembers.current);
+  return latestMembers.current;
 }

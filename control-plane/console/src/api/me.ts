@@ -1,23 +1,23 @@
-// The signed-in person. Their role decides which buttons the console shows.
+// The signed-in user, whose role determines which controls the console shows.
 import { effect, signal } from "@preact/signals";
 import { type Team, canEdit, isTeamEditor } from "../auth/teams";
 import { answer, api, expired, signedIn } from "./client";
 import { type Me, type Role, roleValues } from "./types";
 
-/** An admin may change the role while a tab is open. */
-const EVERY_MS = 30_000;
+/** The user is reloaded periodically because an admin may change their role. */
+const REFRESH_MS = 30_000;
 
 export const me = signal<Me | undefined>(undefined);
 
-/** Whether the person has at least this role. False until that is known. */
-export const may = (role: Role): boolean =>
+/** Whether the user has at least this role. Returns false until the user has loaded. */
+export const hasRole = (role: Role): boolean =>
   me.value !== undefined && roleValues.indexOf(me.value.role) >= roleValues.indexOf(role);
 
 /** Whether the user may change a resource of this team. */
 export const mayEdit = (team: Team): boolean => canEdit(me.value, team);
 
 /** Whether the user may create resources, at least for their own teams. */
-export const mayCreate = (): boolean => may("editor") || isTeamEditor(me.value);
+export const mayCreate = (): boolean => hasRole("editor") || isTeamEditor(me.value);
 
 /** Whether a form may offer a channel, secret or private region of this team. */
 export const mayUse = (team: Team): boolean =>
@@ -35,14 +35,14 @@ export function defaultLabels(): Record<string, string> {
 }
 
 export async function reloadMe(): Promise<void> {
-  const next = await answer(api.GET("/me")).catch(() => me.peek());
-  if (signedIn.peek() && JSON.stringify(next) !== JSON.stringify(me.peek())) me.value = next;
+  const user = await answer(api.GET("/me")).catch(() => me.peek());
+  if (signedIn.peek() && JSON.stringify(user) !== JSON.stringify(me.peek())) me.value = user;
 }
 
 effect(() => {
   if (!signedIn.value) me.value = undefined;
   if (!signedIn.value || expired.value) return undefined;
   void reloadMe();
-  const timer = window.setInterval(() => document.hidden || void reloadMe(), EVERY_MS);
+  const timer = window.setInterval(() => document.hidden || void reloadMe(), REFRESH_MS);
   return () => window.clearInterval(timer);
 });

@@ -1,23 +1,29 @@
 // Whether the signed-in user may change or end a silence or maintenance window.
 import { live } from "./board";
-import { may, mayEdit } from "./me";
+import { hasRole, mayEdit } from "./me";
 import type { Incident, MaintenanceWindow, Silence } from "./types";
 
-/** A silence for an incident can cover several teams, so a team editor is only offered it on the page of an ungrouped `incident`. */
+/**
+ * An incident's silence can affect several teams, so a team editor may only edit it from the
+ * incident's page, and only if the incident isn't part of a group.
+ */
 export function mayEditSuppression(
   suppression: MaintenanceWindow | Silence,
   incident?: Incident,
 ): boolean {
-  if (may("editor")) return true;
+  if (hasRole("editor")) return true;
+
   const { monitors = [], labels = {} } = suppression.matchers;
   if ("name" in suppression) return mayEdit(labels.team);
 
   if (suppression.incident_id) {
-    if (suppression.incident_id !== incident?.id || incident.group || !mayEdit(incident.team))
+    if (suppression.incident_id !== incident?.id || incident.group || !mayEdit(incident.team)) {
       return false;
+    }
     if (monitors.length + Object.keys(labels).length === 0) return true;
   }
   if (labels.team || monitors.length === 0) return mayEdit(labels.team);
+
   const teamByName = new Map(
     [...(live.value?.items.values() ?? [])].map((item) => [item.name, item.labels.team]),
   );

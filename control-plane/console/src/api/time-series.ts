@@ -1,50 +1,56 @@
-// Loads the data of a time range.
+// Hooks that load data for a time range.
 import { useRef } from "preact/hooks";
-import { type Range, periodOf } from "../charts/time-range";
+import { type TimeRange, toPeriod } from "../charts/time-range";
 import { answer, api, now } from "./client";
 import { type Params, useRead } from "./load";
 import type { MonitorSeries, PageMonitorComparison } from "./types";
 
 const REFRESH_SECONDS = 15;
 
-interface Ranged<T> {
+interface RangeQueryResult<T> {
   data: T | undefined;
   isCurrent: boolean;
   error: string;
-  /** True while `data` is that of the previous range or filter. */
-  isBusy: boolean;
+  /** True while `data` still belongs to the previous range or filter. */
+  isLoading: boolean;
 }
 
-/** Each request turns a preset into a time anew, so that the range moves with the clock. */
-function times(range: Range): { from: string; to?: string } {
-  const { from, to } = periodOf(range, now());
+/** Called for every request, so that a preset such as `24h` always ends at the current time. */
+function rangeParams(range: TimeRange): { from: string; to?: string } {
+  const { from, to } = toPeriod(range, now());
   return {
     from: new Date(from).toISOString(),
     to: typeof range === "string" ? undefined : new Date(to).toISOString(),
   };
 }
 
-/** Keeps the previous data until the next arrives, so that a chart keeps the focus while it zooms. */
-function useKept<T>(key: unknown[], read: () => Promise<T>): Ranged<T> {
-  const { data, isCurrent, error } = useRead(JSON.stringify(key), read, REFRESH_SECONDS);
-  const kept = useRef<T | undefined>(undefined);
-  if (data || error) kept.current = error ? undefined : data;
-  return { data: kept.current, isCurrent, error, isBusy: !data && !error };
+/** Keeps the previous data while loading, so that a chart doesn't lose focus when zooming. */
+function useRangeQuery<T>(key: unknown[], fetchData: () => Promise<T>): RangeQueryResult<T> {
+  const { data, isCurrent, error } = useRead(JSON.stringify(key), fetchData, REFRESH_SECONDS);
+  const lastData = useRef<T | undefined>(undefined);
+  if (data || error) lastData.current = error ? undefined : data;
+  return { data: lastData.current, isCurrent, error, isLoading: !data && !error };
 }
 
 export const useComparison = (
-  range: Range,
+  range: TimeRange,
   filters: Params<"/region-comparison">["query"],
-): Ranged<PageMonitorComparison> =>
-  useKept([range, filters], () =>
-    answer(api.GET("/region-comparison", { params: { query: { ...filters, ...times(range) } } })),
+): RangeQueryResult<PageMonitorComparison> =>
+  useRangeQuery([range, filters], () =>
+    answer(
+      api.GET("/region-comparison", { params: { query: { ...filters, ...rangeParams(range) } } }),
+    ),
   );
 
-export const useSeries = (range: Range, id: string, points: number): Ranged<MonitorSeries> =>
-  useKept([range, id, points], () =>
+export const useSeries = (
+  range: TimeRange,
+  id: string,
+  points: number,
+): RangeQueryResult<MonitorSeries> =>
+  useRangeQuery([range, id, points], () =>
     answer(
       api.GET("/monitors/{id}/series", {
-        params: { path: { id }, query: { points, ...times(range) } },
+        params: { path: { id }, query: { points, ...rangeParams(range) } },
       }),
     ),
   );

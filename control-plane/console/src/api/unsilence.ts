@@ -1,4 +1,5 @@
-// Ends every silence that suppresses an incident. Several can overlap, but the API reports only one at a time.
+// Ends every silence that suppresses an incident. Several can overlap, but the API reports only one
+// at a time.
 import { answer, api, byId } from "./client";
 import { all } from "./load";
 import { mayEditSuppression } from "./suppression-access";
@@ -6,20 +7,23 @@ import type { Hold, Incident, Silence } from "./types";
 
 const MAX_SHARED_SILENCES = 50;
 
-function coversOnly(
+function coversOnlyIncident(
   { incident_id, matchers: { monitors = [], labels = {} } }: Silence,
   incident: Incident,
 ): boolean {
   const isOwnMonitor =
     incident.subject.kind === "monitor" && monitors.join() === incident.subject.name;
   if (!incident_id) return isOwnMonitor;
+
   return (
     incident_id === incident.id &&
     (isOwnMonitor || monitors.length + Object.keys(labels).length === 0)
   );
 }
 
-/** A silence that also covers other monitors or incidents is only ended if `confirmShared` agrees. */
+/**
+ * A silence that also covers other monitors or incidents is only ended if `confirmShared` agrees.
+ */
 export async function unsilenceIncident(
   incident: Incident,
   confirmShared: (silence: Hold) => Promise<boolean>,
@@ -27,17 +31,21 @@ export async function unsilenceIncident(
   const silences = (await all("/silences", { active: true })).filter((silence) =>
     mayEditSuppression(silence, incident),
   );
-  // A team editor silences a group by listing their own monitors in it.
+
+  // A team editor's silence for a group lists only the monitors of that editor's teams.
   const { own_teams, subjects = [] } = await answer(
     api.GET("/incidents/{id}/follow-ups", byId(incident.id)),
   );
+
   const coversOwnMembers = ({ matchers: { monitors = [] } }: Silence): boolean =>
     own_teams !== undefined &&
     monitors.length > 0 &&
     monitors.every((name) => subjects.includes(name));
+
   for (const silence of silences) {
-    if (coversOnly(silence, incident) || coversOwnMembers(silence))
+    if (coversOnlyIncident(silence, incident) || coversOwnMembers(silence)) {
       await api.DELETE("/silences/{id}", byId(silence.id));
+    }
   }
 
   for (let count = 0; count < MAX_SHARED_SILENCES; count += 1) {
@@ -46,8 +54,10 @@ export async function unsilenceIncident(
       suppression?.kind !== "silence" ||
       !silences.some(({ id }) => id === suppression.id) ||
       !(await confirmShared(suppression))
-    )
+    ) {
       return;
+    }
+
     await api.DELETE("/silences/{id}", byId(suppression.id));
   }
 }

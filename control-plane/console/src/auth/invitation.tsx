@@ -1,21 +1,23 @@
-// Who has invited the person who opens the link of an invitation.
+// Shows who sent an invitation, and the role that it grants.
 import type { JSX } from "preact";
 import { answer, api } from "../api/client";
 import { useRead } from "../api/load";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { describeRole, isTeamEditor } from "./teams";
 
 export function Invitation({ token }: { token: string }): JSX.Element | null {
   const { data, error } = useRead(token, () =>
     answer(api.POST("/auth/invitation", { body: { token } })),
   );
-  if (error)
+  if (error) {
     return (
       <p class="refusal" role="alert">
-        {sentence(error)}
+        {formatError(error)}
       </p>
     );
+  }
   if (!data) return null;
+
   return (
     <p class="message">
       <b>{data.invited_by ?? "An admin"}</b> has invited you to{" "}

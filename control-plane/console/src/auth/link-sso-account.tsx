@@ -1,4 +1,4 @@
-// Links the own account to the sign-in provider.
+// Links the current user's account to the SSO provider.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
@@ -7,19 +7,24 @@ import { query } from "../routes";
 import { Action, Field } from "../parts/form";
 import { Card } from "../parts/page";
 
-export function ProviderLink({ me, provider }: { me: Me; provider: string }): JSX.Element {
+export function LinkSsoAccount({ me, provider }: { me: Me; provider: string }): JSX.Element {
   const [password, setPassword] = useState("");
   const [code, setCode] = useState("");
-  const refusal = query.value.get("refused");
-  const link = async (): Promise<void> => {
+
+  const error = query.value.get("refused");
+
+  const linkAccount = async (): Promise<void> => {
     location.assign((await answer(api.POST("/me/provider", { body: { password, code } }))).url);
   };
-  if (me.linked)
+
+  if (me.linked) {
     return (
       <Card title={provider}>
         <p>Your account is linked. You can sign in with SSO.</p>
       </Card>
     );
+  }
+
   return (
     <Card title={provider}>
       <p>Link this account to sign in with SSO.</p>
@@ -40,12 +45,12 @@ export function ProviderLink({ me, provider }: { me: Me; provider: string }): JS
           />
         </Field>
       )}
-      {refusal && (
+      {error && (
         <p class="refusal" role="alert">
-          {refusal}
+          {error}
         </p>
       )}
-      <Action act={link} disabled={password === ""}>
+      <Action act={linkAccount} disabled={password === ""}>
         Link my account
       </Action>
     </Card>

@@ -1,31 +1,31 @@
-// What the console offers a person. The API checks each request again.
+// Permission checks that decide which controls to show. The API enforces permissions separately.
 import type { Me, Member, Secret, SignInMethods } from "../api/types";
 import { canEdit } from "./teams.ts";
 
-/** Whether `me` is an admin or owner. `me` is absent while it loads. */
+/** Whether the current user is an admin or owner. `me` is undefined while loading. */
 export const isAdmin = (me: Pick<Me, "role"> | undefined): boolean =>
   me?.role === "admin" || me?.role === "owner";
 
-/** Whether `me` may enter a new value. A secret with a source gets its values from the manager. */
-export const mayRotate = (
+/** Secrets that come from a secret manager can't be rotated manually. */
+export const mayRotateSecret = (
   me: Pick<Me, "role" | "teams"> | undefined,
   secret: Pick<Secret, "source" | "team">,
 ): boolean => !secret.source && canEdit(me, secret.team);
 
-/** Whether `me`, an admin or owner, may change the role of `person` and remove them. */
-export const mayChange = (
+/** Whether `me`, who must be an admin or owner, may remove `user` or change their role. */
+export const mayManageUser = (
   me: Pick<Me, "id" | "role">,
-  person: Pick<Member, "id" | "role">,
-): boolean => person.id !== me.id && (person.role !== "owner" || me.role === "owner");
+  user: Pick<Member, "id" | "role">,
+): boolean => user.id !== me.id && (user.role !== "owner" || me.role === "owner");
 
-/** Whether a token belongs to somebody else. `holder` is absent if that person left, and `me` while it loads. */
-export const mayTakeOver = (
+/** Only other users' tokens can be taken over. `ownerEmail` is unset if the owner was removed. */
+export const mayTakeOverToken = (
   me: Pick<Me, "email"> | undefined,
-  holder: string | null | undefined,
-): boolean => me !== undefined && holder !== me.email;
+  ownerEmail: string | null | undefined,
+): boolean => me !== undefined && ownerEmail !== me.email;
 
-/** Whether the sign-in page shows the fields for a password. `methods` is absent while it loads. */
-export const asksForPassword = (
+/** Whether the sign-in page shows the password fields. `methods` is undefined while loading. */
+export const showsPasswordFields = (
   methods: Pick<SignInMethods, "passwords"> | undefined,
   wantsPassword: boolean,
 ): boolean => methods?.passwords !== false || wantsPassword;

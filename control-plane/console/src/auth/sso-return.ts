@@ -7,7 +7,8 @@ const STORAGE_KEY = "hyperverge-return-to";
 export function rememberPage(): void {
   // A retry after a failed sign-in keeps the page from the first attempt.
   if (query.value.has("refused")) return;
-  // An invitation is used up by signing in.
+
+  // Don't return to the invitation page, because signing in consumes the invitation.
   sessionStorage.setItem(
     STORAGE_KEY,
     path.value === "/join" ? "/" : path.value + location.search + location.hash,

@@ -1,7 +1,8 @@
-// Which team a resource belongs to, and whether a user may change it. The API checks each request again.
+// Which team a resource belongs to, and whether a user may change it. The API checks each request
+// again.
 import type { Channel, Me } from "../api/types";
 
-/** A team's name. Anything else, including `*`, stands for the organisation. */
+/** A team's name. An empty value or `*` means that the organisation owns the resource. */
 export type Team = string | null | undefined;
 type Member = Pick<Me, "role" | "teams">;
 
@@ -18,7 +19,9 @@ export const channelTeam = (channel: Pick<Channel, "default" | "team"> | undefin
 export const describeRole = (user: Member): string =>
   isTeamEditor(user) ? `team editor for ${user.teams?.join(", ")}` : user.role;
 
-/** The path of the field that specifies the team, for each kind of resource in a configuration file. */
+/**
+ * The path of the field that specifies the team, for each kind of resource in a configuration file.
+ */
 const TEAM_FIELDS: Record<string, string[]> = {
   Monitor: ["labels", "team"],
   Channel: ["team"],

@@ -1,37 +1,46 @@
-// The two charts of a monitor: all regions together, and the phases of one region.
+// A monitor's charts: response time by region, and the timing breakdown for one region.
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { MonitorSeries, RegionFigures, SeriesPoint } from "../api/types";
 import type { Quantile } from "../regions/grading";
 import { narrow } from "../routes";
-import { type Scale, type Steps, scaleOf } from "./scale";
+import { type Scale, type TimeSteps, createScale } from "./scale";
 import { exactMillis, fullWithSeconds, millis, milliseconds, span } from "../time";
 import { PHASE, PHASES } from "../words";
 import { total } from "../parts/phases";
 import { Plot } from "./plot";
-import { Band, FailureMarks, Limit, Line, PhaseAreas, SlowStripes, Swatch } from "./plot-layers";
+import {
+  BaselineBand,
+  FailureMarks,
+  BaselineLimit,
+  Line,
+  PhaseAreas,
+  SlowdownStripes,
+  Swatch,
+} from "./plot-layers";
 
 interface ChartProps {
   series: MonitorSeries;
-  figures: RegionFigures[];
-  /** The region whose band and phases are drawn. */
-  chosen: RegionFigures;
+  regionStats: RegionFigures[];
+  /** The region whose baseline and timing breakdown are shown. */
+  selected: RegionFigures;
 }
 
-const stepsOf = ({ from, step, regions }: MonitorSeries): Steps => ({
+const seriesSteps = ({ from, step, regions }: MonitorSeries): TimeSteps => ({
   from: Date.parse(from),
   stepMs: milliseconds(step),
   steps: regions[0]?.points.length ?? 1,
 });
 
-const timeOf = (scale: Scale, step: number | null): string =>
+const timeLabel = (scale: Scale, step: number | null): string =>
   step === null
     ? `${span(scale.stepMs)} intervals${scale.isLogarithmic ? ", log scale" : ""}`
     : fullWithSeconds(scale.from + step * scale.stepMs);
 
-function reading(point: SeriesPoint | undefined, quantile: Quantile): string {
+function formatPoint(point: SeriesPoint | undefined, quantile: Quantile): string {
   if (!point) return "";
   if (point.checks === 0) return "no checks";
+
   return [
     exactMillis(point[quantile]),
     point.failed > 0 && `${point.failed} of ${point.checks} failed`,
@@ -42,57 +51,63 @@ function reading(point: SeriesPoint | undefined, quantile: Quantile): string {
 
 export function RegionsChart({
   series,
-  figures,
-  chosen,
+  regionStats,
+  selected,
   quantile,
 }: ChartProps & { quantile: Quantile }): JSX.Element {
-  const [pointed, point] = useState<number | null>(null);
-  const { band } = chosen;
+  const [activeStep, setActiveStep] = useState<number | null>(null);
+  const { band } = selected;
   const scale = useMemo(
     () =>
-      scaleOf(
-        stepsOf(series),
+      createScale(
+        seriesSteps(series),
         [
           band?.usual,
           band?.limit,
-          ...series.regions.flatMap(({ points }) => points.map((one) => one[quantile])),
+          ...series.regions.flatMap(({ points }) => points.map((point) => point[quantile])),
         ],
         "lines",
       ),
     [series, quantile, band],
   );
-  const lines = figures.map(({ region }, place) => {
-    const points = series.regions.find((one) => one.region === region)?.points ?? [];
+
+  const lines = regionStats.map(({ region }, regionIndex) => {
+    const points = series.regions.find((candidate) => candidate.region === region)?.points ?? [];
     return {
       region,
-      place,
+      regionIndex,
       points,
-      isChosen: region === chosen.region,
-      value: reading(points[pointed ?? -1], quantile),
+      isSelected: region === selected.region,
+      value: formatPoint(points[activeStep ?? -1], quantile),
     };
   });
-  const time = timeOf(scale, pointed);
+
+  const time = timeLabel(scale, activeStep);
+
   return (
     <>
       <Plot
         label={`${quantile} response time by region`}
         scale={scale}
-        pointed={pointed}
-        point={point}
-        reading={[time, ...lines.map(({ region, value }) => `${region} ${value}`)].join(", ")}
+        activeStep={activeStep}
+        setActiveStep={setActiveStep}
+        valueText={[time, ...lines.map(({ region, value }) => `${region} ${value}`)].join(", ")}
       >
-        <SlowStripes slowdowns={figures.flatMap((one) => one.slowdowns)} scale={scale} />
-        {band && <Band band={band} scale={scale} />}
+        <SlowdownStripes
+          slowdowns={regionStats.flatMap((stats) => stats.slowdowns)}
+          scale={scale}
+        />
+        {band && <BaselineBand band={band} scale={scale} />}
         <FailureMarks series={series.regions} scale={scale} />
         {lines
-          .toSorted((a, b) => Number(a.isChosen) - Number(b.isChosen))
-          .map(({ region, place, points, isChosen }) => (
+          .toSorted((a, b) => Number(a.isSelected) - Number(b.isSelected))
+          .map(({ region, regionIndex, points, isSelected }) => (
             <Line
               key={region}
               points={points}
               quantile={quantile}
-              place={place}
-              isChosen={isChosen}
+              regionIndex={regionIndex}
+              isSelected={isSelected}
               scale={scale}
             />
           ))}
@@ -102,8 +117,8 @@ export function RegionsChart({
         <span>
           <i class="dot band" />{" "}
           {band
-            ? `Baseline in ${chosen.region}: ${millis(band.usual)}, up to ${millis(band.limit)}`
-            : `${chosen.region} has no baseline yet`}
+            ? `Baseline in ${selected.region}: ${millis(band.usual)}, up to ${millis(band.limit)}`
+            : `${selected.region} has no baseline yet`}
         </span>
         <span>
           <i class="dot slow-stripes" /> Slowdown
@@ -113,14 +128,14 @@ export function RegionsChart({
         </span>
       </p>
       <div class="region-legend">
-        {lines.map(({ region, place, isChosen, value }) => (
+        {lines.map(({ region, regionIndex, isSelected, value }) => (
           <button
             key={region}
             type="button"
-            aria-pressed={isChosen}
+            aria-pressed={isSelected}
             onClick={() => narrow({ focus: region })}
           >
-            <Swatch place={place} /> <span>{region}</span> <b>{value}</b>
+            <Swatch regionIndex={regionIndex} /> <span>{region}</span> <b>{value}</b>
           </button>
         ))}
       </div>
@@ -128,44 +143,52 @@ export function RegionsChart({
   );
 }
 
-export function PhasesChart({ series, chosen }: Omit<ChartProps, "figures">): JSX.Element {
-  const [pointed, point] = useState<number | null>(null);
-  const own = useMemo(
-    () => series.regions.filter(({ region }) => region === chosen.region),
-    [series, chosen.region],
+export function PhasesChart({ series, selected }: Omit<ChartProps, "regionStats">): JSX.Element {
+  const [activeStep, setActiveStep] = useState<number | null>(null);
+  const regionSeries = useMemo(
+    () => series.regions.filter(({ region }) => region === selected.region),
+    [series, selected.region],
   );
-  const points = own[0]?.points ?? [];
-  const { band } = chosen;
+
+  const points = regionSeries[0]?.points ?? [];
+  const { band } = selected;
   const scale = useMemo(
     () =>
-      scaleOf(stepsOf(series), [band?.limit, ...points.map((one) => total(one.phases))], "areas"),
+      createScale(
+        seriesSteps(series),
+        [band?.limit, ...points.map((point) => total(point.phases))],
+        "areas",
+      ),
     [series, points, band],
   );
-  const shown = pointed === null ? chosen.phases : points[pointed]?.phases;
-  const phases = PHASES.filter((phase) => chosen.phases[phase] || shown?.[phase]);
-  const time = pointed === null ? "Median for this period" : timeOf(scale, pointed);
+
+  const timings = activeStep === null ? selected.phases : points[activeStep]?.phases;
+  const phases = PHASES.filter((phase) => selected.phases[phase] || timings?.[phase]);
+  const time = activeStep === null ? "Median for this period" : timeLabel(scale, activeStep);
+
   return (
     <>
       <Plot
-        label={`Timing breakdown in ${chosen.region}`}
+        label={`Timing breakdown in ${selected.region}`}
         scale={scale}
-        pointed={pointed}
-        point={point}
-        reading={[
+        activeStep={activeStep}
+        setActiveStep={setActiveStep}
+        valueText={[
           time,
-          ...phases.map((phase) => `${PHASE[phase]} ${exactMillis(shown?.[phase])}`),
+          ...phases.map((phase) => `${PHASE[phase]} ${exactMillis(timings?.[phase])}`),
         ].join(", ")}
       >
-        <SlowStripes slowdowns={chosen.slowdowns} scale={scale} />
+        <SlowdownStripes slowdowns={selected.slowdowns} scale={scale} />
         <PhaseAreas points={points} scale={scale} />
-        {band && <Limit band={band} scale={scale} />}
-        <FailureMarks series={own} scale={scale} />
+        {band && <BaselineLimit band={band} scale={scale} />}
+        <FailureMarks series={regionSeries} scale={scale} />
       </Plot>
       <p class="legend">
         <b>{time}</b>
         {phases.map((phase) => (
           <span key={phase}>
-            <i class={`dot ${phase}`} /> {PHASE[phase]} <b>{exactMillis(shown?.[phase]) || "–"}</b>
+            <i class={`dot ${phase}`} /> {PHASE[phase]}{" "}
+            <b>{exactMillis(timings?.[phase]) || "–"}</b>
             {band?.phases[phase] ? ` (baseline ${millis(band.phases[phase])})` : ""}
           </span>
         ))}

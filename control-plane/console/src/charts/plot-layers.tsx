@@ -1,111 +1,133 @@
-// What the charts of latency draw: lines, stacked phases, the band, slowdowns and failures.
+// SVG layers for the response time charts.
 import type { CSSProperties, JSX } from "preact";
 import { memo } from "preact/compat";
 import type { LatencyBand, SeriesPoint, Slowdown } from "../api/types";
 import type { Quantile } from "../regions/grading";
-import { SIZE, type Scale } from "./scale";
+import { VIEWBOX_SIZE, type Scale } from "./scale";
 import { PHASES } from "../words";
 
-const COLOURS = 6;
-/** With six colours, these give 30 different lines. Neighbours differ in both. */
-const DASHES = ["none", "7 4", "1 4", "12 4 1 4", "3 6"];
+const COLOUR_COUNT = 6;
+/** Five patterns and six colours give 30 distinct line styles. */
+const DASH_PATTERNS = ["none", "7 4", "1 4", "12 4 1 4", "3 6"];
 /** Keeps a short slowdown or failure visible in a long range. */
-const NARROWEST = 3;
+const MIN_STRIPE_WIDTH = 3;
 const FAILURE_HEIGHT = 30;
 
-/** The colour and the dashes of a region's line. */
-const pen = (place: number): CSSProperties => ({
-  stroke: `var(--region-${place % COLOURS})`,
-  strokeDasharray: DASHES[place % DASHES.length],
+const lineStyle = (regionIndex: number): CSSProperties => ({
+  stroke: `var(--region-${regionIndex % COLOUR_COUNT})`,
+  strokeDasharray: DASH_PATTERNS[regionIndex % DASH_PATTERNS.length],
 });
 
-export const Swatch = ({ place }: { place: number }): JSX.Element => (
+export const Swatch = ({ regionIndex }: { regionIndex: number }): JSX.Element => (
   <svg class="swatch" viewBox="0 0 24 8" aria-hidden="true">
-    <path class="line" style={pen(place)} d="M1 4H23" />
+    <path class="line" style={lineStyle(regionIndex)} d="M1 4H23" />
   </svg>
 );
 
 interface LineProps {
   points: SeriesPoint[];
   quantile: Quantile;
-  place: number;
-  isChosen: boolean;
+  regionIndex: number;
+  isSelected: boolean;
   scale: Scale;
 }
 
-/** Steps without a successful check are gaps. */
-export const Line = memo(({ points, quantile, place, isChosen, scale }: LineProps): JSX.Element => {
-  const pieces = points.map((point, step) => {
-    const value = point[quantile];
-    if (typeof value !== "number") return "";
-    const position = `${scale.x(scale.from + (step + 0.5) * scale.stepMs)} ${scale.y(value)}`;
-    return typeof points[step - 1]?.[quantile] === "number" ? `L${position}` : `M${position}h.1`;
-  });
-  return <path class={isChosen ? "line chosen" : "line"} style={pen(place)} d={pieces.join("")} />;
-});
+/** Leaves a gap for intervals without a successful check. */
+export const Line = memo(
+  ({ points, quantile, regionIndex, isSelected, scale }: LineProps): JSX.Element => {
+    const segments = points.map((point, step) => {
+      const value = point[quantile];
+      if (typeof value !== "number") return "";
+      const position = `${scale.x(scale.from + (step + 0.5) * scale.stepMs)} ${scale.y(value)}`;
+      return typeof points[step - 1]?.[quantile] === "number" ? `L${position}` : `M${position}h.1`;
+    });
+    return (
+      <path
+        class={isSelected ? "line chosen" : "line"}
+        style={lineStyle(regionIndex)}
+        d={segments.join("")}
+      />
+    );
+  },
+);
 
 export const PhaseAreas = memo(
   ({ points, scale }: { points: SeriesPoint[]; scale: Scale }): JSX.Element => {
-    const x = (step: number): number => scale.x(scale.from + step * scale.stepMs);
-    const stacked = (count: number): number[] =>
+    const stepToX = (step: number): number => scale.x(scale.from + step * scale.stepMs);
+
+    const stackedHeights = (phaseCount: number): number[] =>
       points.map(({ phases }) =>
-        scale.y(PHASES.slice(0, count).reduce((sum, phase) => sum + (phases[phase] ?? 0), 0)),
+        scale.y(PHASES.slice(0, phaseCount).reduce((sum, phase) => sum + (phases[phase] ?? 0), 0)),
       );
-    const areas = PHASES.map((phase, place) => {
-      const upper = stacked(place + 1).map((y, step) => `V${y}H${x(step + 1)}`);
-      const lower = stacked(place)
-        .map((y, step) => `V${y}H${x(step)}`)
+
+    const areas = PHASES.map((phase, index) => {
+      const upper = stackedHeights(index + 1).map((y, step) => `V${y}H${stepToX(step + 1)}`);
+      const lower = stackedHeights(index)
+        .map((y, step) => `V${y}H${stepToX(step)}`)
         .reverse();
+
       return (
         <path
           key={phase}
           class={`phase ${phase}`}
-          d={`M0 ${SIZE}${upper.join("")}${lower.join("")}Z`}
+          d={`M0 ${VIEWBOX_SIZE}${upper.join("")}${lower.join("")}Z`}
         />
       );
     });
+
     return <>{areas}</>;
   },
 );
 
-/** The top of the band. Over stacked phases, a filled band would look like one of them. */
-export const Limit = ({ band, scale }: { band: LatencyBand; scale: Scale }): JSX.Element => (
-  <path class="limit" d={`M0 ${scale.y(band.limit)}H${SIZE}`} />
+interface BaselineLimitProps {
+  band: LatencyBand;
+  scale: Scale;
+}
+
+/**
+ * Draws only the baseline's upper limit, because a filled band is hard to see over stacked areas.
+ */
+export const BaselineLimit = ({ band, scale }: BaselineLimitProps): JSX.Element => (
+  <path class="limit" d={`M0 ${scale.y(band.limit)}H${VIEWBOX_SIZE}`} />
 );
 
-export const Band = ({ band, scale }: { band: LatencyBand; scale: Scale }): JSX.Element => (
+export const BaselineBand = ({ band, scale }: { band: LatencyBand; scale: Scale }): JSX.Element => (
   <>
     <rect
       class="band"
-      width={SIZE}
+      width={VIEWBOX_SIZE}
       y={scale.y(band.limit)}
       height={scale.y(band.usual) - scale.y(band.limit)}
     />
-    <Limit band={band} scale={scale} />
+    <BaselineLimit band={band} scale={scale} />
   </>
 );
 
-function stripe(scale: Scale, from: number, to: number, height: number): string {
-  const left = Math.min(scale.x(from), SIZE - NARROWEST);
-  return `M${left} ${SIZE}v${-height}H${Math.max(scale.x(to), left + NARROWEST)}v${height}Z`;
+function stripePath(scale: Scale, from: number, to: number, height: number): string {
+  const left = Math.min(scale.x(from), VIEWBOX_SIZE - MIN_STRIPE_WIDTH);
+  return `M${left} ${VIEWBOX_SIZE}v${-height}H${Math.max(scale.x(to), left + MIN_STRIPE_WIDTH)}v${height}Z`;
 }
 
-export function SlowStripes({
-  slowdowns,
-  scale,
-}: {
+interface SlowdownStripesProps {
   slowdowns: Slowdown[];
   scale: Scale;
-}): JSX.Element {
+}
+
+export function SlowdownStripes({ slowdowns, scale }: SlowdownStripesProps): JSX.Element {
   const stripes = slowdowns.map(({ started_at, ended_at }) =>
-    stripe(scale, Date.parse(started_at), ended_at ? Date.parse(ended_at) : scale.to, SIZE),
+    stripePath(
+      scale,
+      Date.parse(started_at),
+      ended_at ? Date.parse(ended_at) : scale.to,
+      VIEWBOX_SIZE,
+    ),
   );
   return <path class="slow-stripes" d={stripes.join("")} />;
 }
 
 export const FailureMarks = memo(
   ({ series, scale }: { series: { points: SeriesPoint[] }[]; scale: Scale }): JSX.Element => {
-    const failed = new Set(
+    const failureTimes = new Set(
       series.flatMap(({ points }) =>
         points.filter((point) => point.failed > 0).map((point) => Date.parse(point.at)),
       ),
@@ -113,7 +135,9 @@ export const FailureMarks = memo(
     return (
       <path
         class="failure-marks"
-        d={[...failed].map((at) => stripe(scale, at, at + scale.stepMs, FAILURE_HEIGHT)).join("")}
+        d={[...failureTimes]
+          .map((time) => stripePath(scale, time, time + scale.stepMs, FAILURE_HEIGHT))
+          .join("")}
       />
     );
   },

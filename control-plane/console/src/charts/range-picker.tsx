@@ -1,70 +1,84 @@
-// Chooses the time range of a page: a preset, or two times.
+// Selects a page's time range, either from presets or with custom start and end times.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { now } from "../api/client";
-import { PRESETS, type Period, type Range, periodOf, rangeQuery } from "./time-range";
+import { RANGE_PRESETS, type Period, type TimeRange, toPeriod, rangeQuery } from "./time-range";
 import { narrow } from "../routes";
 import { utc } from "../time";
 import { Field, Tabs } from "../parts/form";
 
-const OPTIONS = [
-  ...PRESETS.map((preset) => [preset, preset] as const),
+const RANGE_OPTIONS = [
+  ...RANGE_PRESETS.map((preset) => [preset, preset] as const),
   ["custom", "Custom"] as const,
 ];
 
-/** A cursor belongs to one range, so the list starts again. */
-export const showRange = (range: Range): void =>
+/** Also resets pagination, because a cursor is only valid for its original range. */
+export const setTimeRange = (range: TimeRange): void =>
   narrow({ range: null, from: null, to: null, cursor: null, ...rangeQuery(range) });
 
-const toField = (at: number): string =>
-  new Date(at - (utc.value ? 0 : new Date(at).getTimezoneOffset() * 60_000))
+const toInputValue = (timestamp: number): string =>
+  new Date(timestamp - (utc.value ? 0 : new Date(timestamp).getTimezoneOffset() * 60_000))
     .toISOString()
     .slice(0, 19);
-const fromField = (text: string): number => Date.parse(utc.value ? `${text}Z` : text);
 
-export function RangePicker({ range }: { range: Range }): JSX.Element {
+const fromInputValue = (text: string): number => Date.parse(utc.value ? `${text}Z` : text);
+
+export function RangePicker({ range }: { range: TimeRange }): JSX.Element {
   const isPreset = typeof range === "string";
-  const choose = (word: (typeof OPTIONS)[number][0]): void =>
-    showRange(word === "custom" ? periodOf(range, now()) : word);
+
+  const selectOption = (option: (typeof RANGE_OPTIONS)[number][0]): void =>
+    setTimeRange(option === "custom" ? toPeriod(range, now()) : option);
+
   return (
     <div class="range">
       <Tabs
         label="Time range"
         value={isPreset ? range : "custom"}
-        options={OPTIONS}
-        choose={choose}
+        options={RANGE_OPTIONS}
+        choose={selectOption}
       />
-      {!isPreset && <Times key={`${range.from} ${range.to} ${utc.value}`} period={range} />}
+      {!isPreset && (
+        <CustomRangeForm key={`${range.from} ${range.to} ${utc.value}`} period={range} />
+      )}
     </div>
   );
 }
 
-function Times({ period }: { period: Period }): JSX.Element {
-  const [texts, setTexts] = useState({ from: toField(period.from), to: toField(period.to) });
-  const [from, to] = [fromField(texts.from), fromField(texts.to)];
-  const problem = Number.isNaN(from + to)
-    ? "Enter a start and end time."
-    : from >= Math.min(to, now())
-      ? "The start must be before the end, and in the past."
-      : "";
+const BOUNDS = [
+  ["from", "From"],
+  ["to", "To"],
+] as const;
+
+/** Returns an error message, or an empty string if the period is valid. */
+function validatePeriod({ from, to }: Period): string {
+  if (Number.isNaN(from) || Number.isNaN(to)) return "Enter a start and end time.";
+  if (from >= Math.min(to, now())) return "The start must be before the end, and in the past.";
+  return "";
+}
+
+function CustomRangeForm({ period }: { period: Period }): JSX.Element {
+  const [inputs, setInputs] = useState({
+    from: toInputValue(period.from),
+    to: toInputValue(period.to),
+  });
+  const from = fromInputValue(inputs.from);
+  const to = fromInputValue(inputs.to);
+  const problem = validatePeriod({ from, to });
+
   const submit = (event: Event): void => {
     event.preventDefault();
-    showRange({ from, to });
+    setTimeRange({ from, to });
   };
+
   return (
     <form class="inline" onSubmit={submit}>
-      {(
-        [
-          ["from", "From"],
-          ["to", "To"],
-        ] as const
-      ).map(([end, label]) => (
-        <Field key={end} name={end} label={utc.value ? `${label} (UTC)` : label}>
+      {BOUNDS.map(([bound, label]) => (
+        <Field key={bound} name={bound} label={utc.value ? `${label} (UTC)` : label}>
           <input
             type="datetime-local"
             step={1}
-            value={texts[end]}
-            onInput={(event) => setTexts({ ...texts, [end]: event.currentTarget.value })}
+            value={inputs[bound]}
+            onInput={(event) => setInputs({ ...inputs, [bound]: event.currentTarget.value })}
           />
         </Field>
       ))}

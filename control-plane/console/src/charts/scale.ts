@@ -1,60 +1,65 @@
-// Maps times and durations to the drawing of a chart.
+// Maps timestamps and durations to chart coordinates.
 import { extent, nice, range, ticks } from "d3-array";
 import type { Period } from "./time-range";
 
-/** The width and height of the drawing. The page stretches it. */
-export const SIZE = 1000;
-const VALUE_TICKS = 4;
-/** Beyond this ratio, one slow region would flatten the lines of all others. */
-const WIDEST_LINEAR = 15;
+/** The width and height of the SVG `viewBox`, which is stretched to fit the page. */
+export const VIEWBOX_SIZE = 1000;
+const Y_TICK_COUNT = 4;
+/** Above this ratio the scale is logarithmic, so that one slow region doesn't flatten the rest. */
+const MAX_LINEAR_RATIO = 15;
 
-export interface Steps {
+export interface TimeSteps {
   from: number;
   stepMs: number;
   steps: number;
 }
 
-export interface Scale extends Period, Steps {
-  /** The durations that the axis names, from its bottom to its top. */
-  values: number[];
+export interface Scale extends Period, TimeSteps {
+  /** The y-axis ticks in milliseconds, in ascending order. */
+  yTicks: number[];
   isLogarithmic: boolean;
-  x: (at: number) => number;
+  x: (timestamp: number) => number;
   y: (ms: number) => number;
 }
 
-/** 1, 3, 10, 30 and so on, from below `lowest` to above `highest`. */
+/** Returns ticks from the sequence 1, 3, 10, 30, … that span `lowest` to `highest`. */
 function logarithmicTicks(lowest: number, highest: number): number[] {
-  const all = range(Math.floor(Math.log10(lowest)), Math.ceil(Math.log10(highest)) + 1).flatMap(
-    (power) => [10 ** power, 3 * 10 ** power],
-  );
-  return all.filter(
-    (_, place) => (all[place + 1] ?? Infinity) > lowest && (all[place - 1] ?? 0) < highest,
+  const candidates = range(
+    Math.floor(Math.log10(lowest)),
+    Math.ceil(Math.log10(highest)) + 1,
+  ).flatMap((power) => [10 ** power, 3 * 10 ** power]);
+  return candidates.filter(
+    (_, index) =>
+      (candidates[index + 1] ?? Infinity) > lowest && (candidates[index - 1] ?? 0) < highest,
   );
 }
 
-/** Has room for all `durations`. Stacked areas need a linear scale, which begins at 0. */
-export function scaleOf(
-  steps: Steps,
+/** Creates a scale that fits all `durations`. Stacked areas always use a linear scale from zero. */
+export function createScale(
+  steps: TimeSteps,
   durations: (number | null | undefined)[],
   kind: "lines" | "areas",
 ): Scale {
   const [lowest = 1, highest = 1] = extent(durations, (ms) => ms || undefined);
-  const isLogarithmic = kind === "lines" && highest > lowest * WIDEST_LINEAR;
-  const values = isLogarithmic
+  const isLogarithmic = kind === "lines" && highest > lowest * MAX_LINEAR_RATIO;
+  const yTicks = isLogarithmic
     ? logarithmicTicks(lowest, highest)
-    : ticks(...nice(0, highest, VALUE_TICKS), VALUE_TICKS);
-  const height = isLogarithmic ? Math.log : Number;
-  const [bottom, top] = [height(values[0] ?? 0), height(values.at(-1) ?? 1)];
+    : ticks(...nice(0, highest, Y_TICK_COUNT), Y_TICK_COUNT);
+  const transform = isLogarithmic ? Math.log : Number;
+  const bottom = transform(yTicks[0] ?? 0);
+  const top = transform(yTicks.at(-1) ?? 1);
   const { from } = steps;
   const to = from + steps.stepMs * steps.steps;
-  const place = (share: number): number =>
-    Math.round(Math.max(0, Math.min(1, share)) * SIZE * 10) / 10;
+
+  const toCoordinate = (fraction: number): number =>
+    Math.round(Math.max(0, Math.min(1, fraction)) * VIEWBOX_SIZE * 10) / 10;
+
   return {
     ...steps,
     to,
-    values,
+    yTicks,
     isLogarithmic,
-    x: (at) => place((at - from) / (to - from)),
-    y: (ms) => place((top - height(ms)) / (top - bottom)),
+    x: (timestamp) => toCoordinate((timestamp - from) / (to - from)),
+    y: (ms) => toCoordinate((top - transform(ms)) / (top - bottom)),
   };
 }

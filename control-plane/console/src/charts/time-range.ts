@@ -1,45 +1,51 @@
-// The time range of a page. The address holds it: `range=7d`, or `from` and `to`.
+// A page's time range, which is stored in the URL as `range=7d` or as `from` and `to`.
 import { milliseconds } from "../time";
 
-export const PRESETS = ["15m", "1h", "24h", "7d", "30d", "90d"] as const;
-export type Preset = (typeof PRESETS)[number];
+export const RANGE_PRESETS = ["15m", "1h", "24h", "7d", "30d", "90d"] as const;
+export type Preset = (typeof RANGE_PRESETS)[number];
 
-/** Two times, in milliseconds. */
+/** Start and end times, in milliseconds since the Unix epoch. */
 export interface Period {
   from: number;
   to: number;
 }
 
-/** A preset ends now, and moves with the clock. */
-export type Range = Preset | Period;
+/** Presets are relative, and always end at the current time. */
+export type TimeRange = Preset | Period;
 
-/** The API's shortest step. Zooming stops here. */
-const SHORTEST_MS = 5000;
+/** The zoom limit, which matches the API's finest resolution. */
+const MIN_PERIOD_MS = 5000;
 
-/** Reads milliseconds or an RFC 3339 time. NaN for anything else. */
-const instant = (text: string | null): number =>
+/** Parses Unix milliseconds or an RFC 3339 timestamp. Returns NaN if the text is invalid. */
+const parseTimestamp = (text: string | null): number =>
   new Date(/^\d+$/.test(text ?? "") ? Number(text) : (text ?? "")).getTime();
 
-export function rangeOf(query: URLSearchParams, usual: Preset): Range {
-  const [from, to] = [instant(query.get("from")), instant(query.get("to"))];
+export function parseTimeRange(query: URLSearchParams, fallback: Preset): TimeRange {
+  const from = parseTimestamp(query.get("from"));
+  const to = parseTimestamp(query.get("to"));
   if (from < to) return { from, to };
-  return PRESETS.find((preset) => preset === query.get("range")?.trim().toLowerCase()) ?? usual;
+
+  return (
+    RANGE_PRESETS.find((preset) => preset === query.get("range")?.trim().toLowerCase()) ?? fallback
+  );
 }
 
-export const periodOf = (range: Range, now: number): Period =>
+export const toPeriod = (range: TimeRange, now: number): Period =>
   typeof range === "string" ? { from: now - milliseconds(range), to: now } : range;
 
-/** The parameters of the address for a range. */
-export const rangeQuery = (range: Range): Record<string, string> =>
+/** Converts a time range into URL query parameters. */
+export const rangeQuery = (range: TimeRange): Record<string, string> =>
   typeof range === "string" ? { range } : { from: String(range.from), to: String(range.to) };
 
-/** A period of this length around a time. It ends now at the latest. */
-export function around(middle: number, length: number, now: number): Period {
-  const whole = Math.max(SHORTEST_MS, Math.round(length));
-  const to = Math.round(Math.min(now, middle + whole / 2));
-  return { from: to - whole, to };
+/**
+ * Returns a period centred on `middle`, shifted if necessary so that it doesn't end after `now`.
+ */
+export function periodAround(middle: number, durationMs: number, now: number): Period {
+  const clampedMs = Math.max(MIN_PERIOD_MS, Math.round(durationMs));
+  const to = Math.round(Math.min(now, middle + clampedMs / 2));
+  return { from: to - clampedMs, to };
 }
 
 /** The period between two times, in either order. */
-export const between = (one: number, other: number, now: number): Period =>
-  around((one + other) / 2, Math.abs(other - one), now);
+export const periodBetween = (first: number, second: number, now: number): Period =>
+  periodAround((first + second) / 2, Math.abs(second - first), now);

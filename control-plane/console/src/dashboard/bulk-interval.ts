@@ -1,12 +1,12 @@
-// Which monitors take a new interval, and which need a shorter timeout for it.
+// Rules for changing the check interval of many monitors at once.
 import type { FieldProblem } from "../api/types";
 
-/** Whether the API refused a monitor because its timeout exceeds its interval. */
-export const hasLongTimeout = ({ errors }: { errors: FieldProblem[] }): boolean =>
+/** Whether the API rejected a monitor because its timeout exceeds its interval. */
+export const timeoutExceedsInterval = ({ errors }: { errors: FieldProblem[] }): boolean =>
   errors.some(({ field, rule }) => field === "timeout" && rule.includes("the interval"));
 
-/** The interval of a job is its schedule. A monitor of unknown kind might be a job. */
-export const withoutJobs = (
+/** Also excludes monitors that haven't loaded, because they might be heartbeat monitors. */
+export const excludeHeartbeats = (
   ids: string[],
   monitors?: ReadonlyMap<string, { kind: string }>,
 ): string[] => ids.filter((id) => (monitors?.get(id)?.kind ?? "heartbeat") !== "heartbeat");

@@ -2,9 +2,9 @@
 import { group } from "d3-array";
 import type { BoardItem, GroupReference, Incident } from "../api/types";
 
-export interface CauseLine {
+export interface CauseGroup {
   cause: GroupReference;
-  /** In the order of the list, so the worst status is first. */
+  /** Sorted like the dashboard, with the worst status first. */
   monitors: BoardItem[];
   isExpanded: boolean;
 }
@@ -14,12 +14,13 @@ export function collapseByCause(
   items: BoardItem[],
   members: Incident[],
   expanded: ReadonlySet<string>,
-): (BoardItem | CauseLine)[] {
+): (BoardItem | CauseGroup)[] {
   if (members.length === 0) return items;
+
   const causeByMonitor = new Map(members.map((incident) => [incident.subject.id, incident.group]));
   const monitorsByCause = group(items, ({ id }) => causeByMonitor.get(id)?.id);
 
-  return items.flatMap((item): (BoardItem | CauseLine)[] => {
+  return items.flatMap((item): (BoardItem | CauseGroup)[] => {
     const cause = causeByMonitor.get(item.id);
     const monitors = monitorsByCause.get(cause?.id) ?? [];
     if (!cause || monitors.length < 2) return [item];

@@ -1,22 +1,24 @@
-// Loads what the start page and the page of regions say about the present.
+// Loads the current status of agents and regions for the dashboard and the regions page.
 import { useMemo } from "preact/hooks";
 import { behindSeconds, firstPage, live, silentSince } from "../api/board";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageAgent, PageRegionDifference } from "../api/types";
 import { useDifferences } from "../regions/differences";
-import { type Offline, offlineRegions } from "./offline";
-import { type RegionSummary, summarise } from "./region-summary";
-import { boardOfTeams, differencesOf } from "./teams";
+import { type OfflineRegions, offlineRegions } from "./offline";
+import { type RegionSummary, summariseRegions } from "./region-summary";
+import { filterBoardByTeams, filterDifferences } from "./teams";
 
 const REFRESH_SECONDS = 5;
-/** The most that the API lists at once. Further agents and channels show through their incidents. */
-export const LISTED = 200;
+/**
+ * The API's page size limit. Problems with agents or channels beyond it still appear as incidents.
+ */
+export const MAX_PAGE_SIZE = 200;
 
-export interface Present {
+export interface FleetStatus {
   agents: Loaded<PageAgent>;
   differences: Loaded<PageRegionDifference>;
   regions: RegionSummary[];
-  /** Whether all of it is loaded and current. */
+  /** Whether all data has loaded and is up to date. */
   isComplete: boolean;
 }
 
@@ -24,34 +26,46 @@ export const hasLoaded = ({ data, error }: { data: unknown; error: string }): bo
   data !== undefined && !error;
 
 export const useAgents = (): Loaded<PageAgent> =>
-  useLoad("/agents", { query: { state: "enrolled,quarantined", limit: LISTED } }, REFRESH_SECONDS);
+  useLoad(
+    "/agents",
+    { query: { state: "enrolled,quarantined", limit: MAX_PAGE_SIZE } },
+    REFRESH_SECONDS,
+  );
 
-/** The same map for as long as the same regions are offline. */
-export function useOffline({ data }: Loaded<PageAgent>): Offline {
+/** The result is memoised until the set of offline regions changes. */
+export function useOfflineRegions({ data }: Loaded<PageAgent>): OfflineRegions {
   const offline = offlineRegions(data?.items ?? []);
   return useMemo(() => offline, [[...offline].join()]);
 }
 
 /** `teams` is comma-separated, or empty for all monitors. */
-export function usePresent(teams = ""): Present {
-  const known = live.value ?? firstPage.value;
-  const board = useMemo(() => known && boardOfTeams(known, teams), [known, teams]);
-  const agents = useAgents();
-  const loaded = useDifferences();
-  const data = useMemo(
-    () => (teams && board && loaded.data ? differencesOf(loaded.data, board.items) : loaded.data),
-    [loaded.data, board, teams],
+export function useFleetStatus(teams = ""): FleetStatus {
+  const fullBoard = live.value ?? firstPage.value;
+  const board = useMemo(
+    () => fullBoard && filterBoardByTeams(fullBoard, teams),
+    [fullBoard, teams],
   );
-  const differences = { ...loaded, data };
+  const agents = useAgents();
+  const allDifferences = useDifferences();
+  const data = useMemo(
+    () =>
+      teams && board && allDifferences.data
+        ? filterDifferences(allDifferences.data, board.items)
+        : allDifferences.data,
+    [allDifferences.data, board, teams],
+  );
+
+  const differences = { ...allDifferences, data };
   const isComplete =
     live.value !== null &&
     silentSince.value === null &&
     behindSeconds.value === null &&
     hasLoaded(agents) &&
     hasLoaded(differences);
+
   const regions = useMemo(
     () =>
-      summarise({
+      summariseRegions({
         regions: board?.regions ?? [],
         items: board?.items.values() ?? [],
         agents: agents.data?.items ?? [],
@@ -60,5 +74,6 @@ export function usePresent(teams = ""): Present {
       }),
     [board, agents.data, differences.data, isComplete],
   );
+
   return { agents, differences, regions, isComplete };
 }

@@ -1,4 +1,4 @@
-// The rows of the list of monitors.
+// The rows of the dashboard's monitor list.
 // biome-ignore-all lint/a11y/useSemanticElements: the rows of the list are a CSS grid, and not a table.
 // biome-ignore-all lint/a11y/useFocusableInteractive: the links and buttons in a row take the focus.
 import { ChevronRight } from "lucide-preact";
@@ -8,45 +8,41 @@ import { now } from "../api/client";
 import type { LoadedHistory } from "../api/history";
 import type { BoardCheck, BoardItem, MonitorHistory } from "../api/types";
 import { groupTitle } from "../incidents/summary";
-import type { CauseLine } from "./causes";
+import type { CauseGroup } from "./causes";
 import { href } from "../routes";
 import { full, percent, plural, span } from "../time";
-import { fits } from "./uptime-cache";
+import { hasSameVerdict } from "./uptime-cache";
 import { STATE, UNCONFIRMED } from "../words";
 import { type Head, stateOf } from "../parts/arrange";
 import { Glyph } from "../parts/glyph";
-import { RegionLine, Seats } from "./region-cells";
+import { CompactRegionList, RegionCells } from "./region-cells";
 import { CheckBars, DayStrip, Spark } from "../parts/strip";
 
-/** `brief` has no room for the charts of the past. */
-export type Layout = "phone" | "brief" | "whole";
+/** The `brief` layout omits the history charts. */
+export type RowLayout = "phone" | "brief" | "whole";
 
-/** `Down for 3 min`. Empty for a monitor that is up. */
-export function lasted(item: BoardItem): string {
+/** Returns text such as `Down for 3m`, or an empty string if the monitor is up. */
+export function describeStatus(item: BoardItem): string {
   const state = stateOf(item);
   if (state === "failing") return UNCONFIRMED;
-  return state === "up"
-    ? ""
-    : state === "paused"
-      ? STATE.paused
-      : `${STATE[state]} for ${span(now() - Date.parse(item.since))}`;
+  if (state === "up") return "";
+  if (state === "paused") return STATE.paused;
+  return `${STATE[state]} for ${span(now() - Date.parse(item.since))}`;
 }
 
-export const GroupRow = ({
-  head,
-  place,
-  fold,
-}: {
-  head: Head;
-  place: number;
-  fold: (group: string) => void;
-}): JSX.Element => (
-  <div class="row group" role="row" aria-rowindex={place}>
+interface GroupRowProps {
+  header: Head;
+  rowIndex: number;
+  onToggle: (group: string) => void;
+}
+
+export const GroupRow = ({ header, rowIndex, onToggle }: GroupRowProps): JSX.Element => (
+  <div class="row group" role="row" aria-rowindex={rowIndex}>
     <span role="cell" class="name">
-      <button type="button" aria-expanded={!head.isFolded} onClick={() => fold(head.group)}>
-        {head.group || "No label"}
+      <button type="button" aria-expanded={!header.isFolded} onClick={() => onToggle(header.group)}>
+        {header.group || "No label"}
       </button>
-      {head.counts.map(([state, count]) => (
+      {header.counts.map(([state, count]) => (
         <span key={state}>
           <Glyph state={state} label /> {count.toLocaleString()}
         </span>
@@ -55,20 +51,22 @@ export const GroupRow = ({
   </div>
 );
 
+interface CauseRowProps {
+  group: CauseGroup;
+  rowIndex: number;
+  onToggle: (id: string) => void;
+}
+
 export function CauseRow({
-  line: { cause, monitors, isExpanded },
-  place,
-  toggle,
-}: {
-  line: CauseLine;
-  place: number;
-  toggle: (id: string) => void;
-}): JSX.Element {
+  group: { cause, monitors, isExpanded },
+  rowIndex,
+  onToggle,
+}: CauseRowProps): JSX.Element {
   const state = monitors.some((monitor) => stateOf(monitor) === "down") ? "down" : "degraded";
   return (
-    <div class={`row cause ${state}`} role="row" aria-rowindex={place}>
+    <div class={`row cause ${state}`} role="row" aria-rowindex={rowIndex}>
       <span role="cell">
-        <button type="button" aria-expanded={isExpanded} onClick={() => toggle(cause.id)}>
+        <button type="button" aria-expanded={isExpanded} onClick={() => onToggle(cause.id)}>
           <ChevronRight aria-hidden="true" />
           <Glyph state={state} label />
           <span>
@@ -83,52 +81,55 @@ export function CauseRow({
   );
 }
 
-interface RowProps {
+interface MonitorRowProps {
   item: BoardItem;
-  loaded: LoadedHistory | undefined;
+  cachedHistory: LoadedHistory | undefined;
   checks: BoardCheck[] | undefined;
-  place: number;
-  layout: Layout;
+  rowIndex: number;
+  layout: RowLayout;
   hasColumns: boolean;
-  /** It changes while `item` stays the same. */
-  lasted: string;
+  /** Passed separately because the duration changes even when `item` doesn't. */
+  statusText: string;
   regions: string[];
-  /** The regions that are slower than usual, with commas. As text, it keeps `memo` working. */
-  slow: string;
+  /** Comma-separated rather than an array, so that `memo` can compare it by value. */
+  slowRegions: string;
   slowSince: number;
-  isChosen: boolean;
-  pick: ((id: string, range: boolean) => void) | null;
+  isSelected: boolean;
+  onSelect: ((id: string, range: boolean) => void) | null;
 }
 
-export const Row = memo(
+export const MonitorRow = memo(
   ({
     item,
-    loaded,
+    cachedHistory,
     checks,
-    place,
+    rowIndex,
     layout,
     hasColumns,
-    lasted,
+    statusText,
     regions,
-    slow,
+    slowRegions,
     slowSince,
-    isChosen,
-    pick,
-  }: RowProps): JSX.Element => {
-    const history = loaded?.history;
+    isSelected,
+    onSelect,
+  }: MonitorRowProps): JSX.Element => {
+    const history = cachedHistory?.history;
     const state = stateOf(item);
+
     const isSlow = ({ region, due_at }: BoardCheck): boolean =>
-      slow.split(",").includes(region) && Date.parse(due_at) >= slowSince;
-    const Regions = hasColumns ? Seats : RegionLine;
+      slowRegions.split(",").includes(region) && Date.parse(due_at) >= slowSince;
+
+    const RegionStatuses = hasColumns ? RegionCells : CompactRegionList;
+
     return (
-      <div class={`row ${state}`} role="row" aria-rowindex={place}>
+      <div class={`row ${state}`} role="row" aria-rowindex={rowIndex}>
         <span role="cell" class="name">
-          {pick && (
+          {onSelect && (
             <input
               type="checkbox"
-              checked={isChosen}
+              checked={isSelected}
               aria-label={`Select ${item.title ?? item.name}`}
-              onClick={(event) => pick(item.id, event.shiftKey)}
+              onClick={(event) => onSelect(item.id, event.shiftKey)}
             />
           )}
           <Glyph state={state} label />
@@ -136,7 +137,7 @@ export const Row = memo(
             {item.title ?? item.name}
           </a>
           <small>
-            {lasted && <b>{lasted}</b>}
+            {statusText && <b>{statusText}</b>}
             {item.held_until && <i title={`Until ${full(item.held_until)}`}>silenced</i>}
             <span title={item.target}>{item.target.replace(/^https?:\/\//, "")}</span>
           </small>
@@ -148,14 +149,16 @@ export const Row = memo(
             checks && <CheckBars checks={checks} isSlow={isSlow} />
           )}
         </span>
-        <Regions item={item} regions={regions} slow={slow.split(",")} />
+        <RegionStatuses item={item} regions={regions} slowRegions={slowRegions.split(",")} />
         {layout === "whole" && (
           <span role="cell" class="day">
             {history && <Spark changes={history.latency_change} />}
           </span>
         )}
         <span role="cell" class="past">
-          {loaded && fits(loaded.asked, item) && <Uptime history={loaded.history} />}
+          {cachedHistory && hasSameVerdict(cachedHistory.asked, item) && (
+            <Uptime history={cachedHistory.history} />
+          )}
           {history && layout === "whole" && (
             <DayStrip
               days={history.days}
@@ -171,16 +174,23 @@ export const Row = memo(
   },
 );
 
-/** Checks that fail below the quorum cost no uptime, so their share is shown if it is lower. */
+/**
+ * Failures below quorum don't reduce uptime, so the check success rate is shown too if it is lower.
+ */
 function Uptime({ history: { uptime, checks } }: { history: MonitorHistory }): JSX.Element {
-  const [time, good] = [uptime["90"], checks?.good_share];
-  const isLower = typeof good === "number" && good < (time ?? 1) && percent(good) !== percent(time);
+  const uptimeRatio = uptime["90"];
+  const successRate = checks?.good_share;
+  const showsSuccessRate =
+    typeof successRate === "number" &&
+    successRate < (uptimeRatio ?? 1) &&
+    percent(successRate) !== percent(uptimeRatio);
+
   return (
     <>
-      <b class="uptime">{percent(time)}</b>
-      {isLower && (
+      <b class="uptime">{percent(uptimeRatio)}</b>
+      {showsSuccessRate && (
         <small class="good" title="Percentage of successful checks in the last 90 days">
-          {percent(good)} of checks
+          {percent(successRate)} of checks
         </small>
       )}
     </>

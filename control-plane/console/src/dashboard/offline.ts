@@ -1,23 +1,26 @@
-// A region keeps its states for a while after its agents went offline. The console shows no such success as a present one.
+// Shows offline regions as having no data. The API keeps reporting a region's last state for a
+// while after its agents disconnect, which would otherwise appear as up.
 import { group } from "d3-array";
 import type { Live } from "../api/board";
 import type { Agent, BoardItem, BoardSeat, RegionFigures } from "../api/types";
 
-/** The regions whose agents are all offline, each with its last heartbeat. */
-export type Offline = Map<string, string>;
+/** Maps each region whose agents are all offline to the time of its last heartbeat. */
+export type OfflineRegions = Map<string, string>;
 
-const SILENT: BoardSeat = { state: "unknown", reason: "silent" };
+const OFFLINE_STATUS: BoardSeat = { state: "unknown", reason: "silent" };
 
-/** An ephemeral or a draining agent may leave. */
+/** Ignores draining agents and idle ephemeral agents, which are expected to disconnect. */
 export const isOffline = (agent: Agent): boolean =>
   Boolean(agent.lost_at) && !agent.draining && !(agent.ephemeral && !agent.monitors);
 
-export function offlineRegions(agents: Agent[]): Offline {
-  const lost = [...group(agents, ({ region }) => region)].filter(([, own]) => own.every(isOffline));
+export function offlineRegions(agents: Agent[]): OfflineRegions {
+  const offlineEntries = [...group(agents, ({ region }) => region)].filter(([, regionAgents]) =>
+    regionAgents.every(isOffline),
+  );
   return new Map(
-    lost.map(([region, own]) => [
+    offlineEntries.map(([region, regionAgents]) => [
       region,
-      own
+      regionAgents
         .map((agent) => agent.last_heartbeat_at ?? agent.lost_at ?? "")
         .sort()
         .at(-1) ?? "",
@@ -25,34 +28,45 @@ export function offlineRegions(agents: Agent[]): Offline {
   );
 }
 
-export const presentFigures = (all: RegionFigures[], offline: Offline): RegionFigures[] =>
-  all.map((one) =>
-    one.state === "up" && offline.has(one.region) ? { ...one, state: "unknown" } : one,
+export const markOfflineStats = (
+  allRegions: RegionFigures[],
+  offline: OfflineRegions,
+): RegionFigures[] =>
+  allRegions.map((stats) =>
+    stats.state === "up" && offline.has(stats.region) ? { ...stats, state: "unknown" } : stats,
   );
 
 /** A monitor that was up has no data if all its regions are offline. */
-export function presentBoard(board: Live, offline: Offline): Live {
+export function markOfflineMonitors(board: Live, offline: OfflineRegions): Live {
   if (offline.size === 0) return board;
+
   const lastSeen = board.regions.map((region) => offline.get(region));
   const counts = { ...board.counts };
-  const present = (item: BoardItem): BoardItem => {
-    const times = lastSeen.filter((_, place) => item.seats[place]);
-    if (!times.some(Boolean)) return item;
-    const seats = item.seats.map((seat, place) =>
-      seat?.state === "up" && lastSeen[place] ? SILENT : seat,
+
+  const markMonitor = (item: BoardItem): BoardItem => {
+    const offlineTimes = lastSeen.filter((_, index) => item.seats[index]);
+    if (!offlineTimes.some(Boolean)) return item;
+
+    const seats = item.seats.map((regionStatus, index) =>
+      regionStatus?.state === "up" && lastSeen[index] ? OFFLINE_STATUS : regionStatus,
     );
-    if (!item.enabled || item.verdict !== "up" || !times.every(Boolean)) return { ...item, seats };
+    if (!item.enabled || item.verdict !== "up" || !offlineTimes.every(Boolean)) {
+      return { ...item, seats };
+    }
+
     counts.up -= 1;
     counts.unknown += 1;
     if (item.failing_unconfirmed && counts.failing_unconfirmed) counts.failing_unconfirmed -= 1;
+
     return {
       ...item,
       seats,
       verdict: "unknown",
       failing_unconfirmed: false,
-      since: times.sort().at(-1) ?? item.since,
+      since: offlineTimes.sort().at(-1) ?? item.since,
     };
   };
-  const items = new Map([...board.items].map(([id, item]) => [id, present(item)]));
+
+  const items = new Map([...board.items].map(([id, item]) => [id, markMonitor(item)]));
   return { regions: board.regions, counts, items };
 }

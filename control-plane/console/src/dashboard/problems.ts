@@ -1,4 +1,4 @@
-// What is wrong now, where and since when.
+// Builds the dashboard's list of active problems from incidents, agents and channels.
 import { flatGroup, least, sum } from "d3-array";
 import type {
   Agent,
@@ -23,26 +23,28 @@ import { abbreviateNames } from "../words";
 import { isOffline } from "./offline";
 import type { RegionSummary } from "./region-summary";
 
-/** More regions are not named. The incident's summary counts them. */
-const NAMED = 6;
+/**
+ * Above this limit, the regions aren't listed. The incident's summary still includes their count.
+ */
+const MAX_REGION_NAMES = 6;
 const MIN_SIMILAR_FAILURES = 3;
 /** Summaries for these subjects never start with a name, so they are safe to capitalise. */
 const CAPITALISED_KINDS = ["agent", "region", "database"];
 
-export interface Trouble {
-  /** Only an outage is red. */
+export interface ActiveProblem {
+  /** Outages are shown in red, and other problems as warnings. */
   isOutage: boolean;
-  what: string;
-  /** Where it is, and who knows of it. */
+  title: string;
+  /** Details such as the affected regions and the notification status. */
   notes: string[];
   since?: string | null;
   /** The IDs of the affected monitors or other subjects. */
   subjects?: string[];
-  /** The page that says more. */
+  /** The console path that the banner links to. */
   to: string;
 }
 
-export interface TroubleFacts {
+export interface ProblemSources {
   counts: BoardCounts;
   /** One incident per cause. */
   incidents: Incident[];
@@ -53,38 +55,45 @@ export interface TroubleFacts {
   monitors?: Map<string, BoardItem>;
 }
 
-const UNDELIVERED =
+const DELIVERY_RETRY_NOTE =
   "Failed notifications are retried automatically. You can also resend them manually";
-const channelFails = (name: string): string => `Notifications to ${name} are failing`;
 
-export function incidentTrouble(incident: Incident, monitor?: BoardItem): Trouble {
+const channelFailureTitle = (name: string): string => `Notifications to ${name} are failing`;
+
+export function incidentProblem(incident: Incident, monitor?: BoardItem): ActiveProblem {
   const { subject, summary } = incident;
   const group = sharedCause(incident);
-  const common = {
+  const commonFields = {
     isOutage: incidentState(incident) === "down",
     subjects: [subject.id],
     since: incident.started_at,
     to: `/incidents/${incident.id}`,
   };
+
   // A channel's summary has a duration that goes stale, so only the delivery error is shown.
-  if (subject.kind === "channel")
+  if (subject.kind === "channel") {
     return {
-      ...common,
-      what: channelFails(subject.name),
+      ...commonFields,
+      title: channelFailureTitle(subject.name),
       notes: [
         `Last error: ${incident.delivery_error ?? summary}`,
-        UNDELIVERED,
+        DELIVERY_RETRY_NOTE,
         ...notificationState(incident),
       ],
     };
+  }
+
   const failing = failingRegions(incident);
+
   return {
-    ...common,
-    what: CAPITALISED_KINDS.includes(subject.kind)
+    ...commonFields,
+    title: CAPITALISED_KINDS.includes(subject.kind)
       ? summary.charAt(0).toUpperCase() + summary.slice(1)
       : summary,
     notes: [
-      ...(failing.length > 1 && failing.length <= NAMED ? [`In ${failing.join(", ")}`] : []),
+      ...(failing.length > 1 && failing.length <= MAX_REGION_NAMES
+        ? [`In ${failing.join(", ")}`]
+        : []),
       ...notificationState(incident, monitor?.held_until),
       ...(group ? [`Part of a larger incident: ${group.summary}`] : []),
     ],
@@ -94,11 +103,11 @@ export function incidentTrouble(incident: Incident, monitor?: BoardItem): Troubl
 const earliestStart = (incidents: Incident[]): string | undefined =>
   least(incidents, ({ started_at }) => Date.parse(started_at))?.started_at;
 
-function groupTrouble(
+function groupProblem(
   incident: Incident,
   group: GroupReference,
-  { members = [], monitors }: TroubleFacts,
-): Trouble {
+  { members = [], monitors }: ProblemSources,
+): ActiveProblem {
   const incidents = [
     incident,
     ...members.filter((member) => member.group?.id === group.id && member.id !== incident.id),
@@ -107,9 +116,10 @@ function groupTrouble(
   const count = group.unresolved_count ?? incidents.length;
   const isSuppressed =
     subjects.length >= count && subjects.every((id) => monitors?.get(id)?.held_until);
+
   return {
     isOutage: incidents.some((member) => incidentState(member) === "down"),
-    what: groupTitle(group),
+    title: groupTitle(group),
     notes: [
       abbreviateNames(
         incidents.map(({ subject }) => subject.name),
@@ -123,17 +133,17 @@ function groupTrouble(
   };
 }
 
-function causeTrouble(incident: Incident, facts: TroubleFacts): Trouble {
+function incidentOrGroupProblem(incident: Incident, sources: ProblemSources): ActiveProblem {
   const group = sharedCause(incident);
   return group
-    ? groupTrouble(incident, group, facts)
-    : incidentTrouble(incident, facts.monitors?.get(incident.subject.id));
+    ? groupProblem(incident, group, sources)
+    : incidentProblem(incident, sources.monitors?.get(incident.subject.id));
 }
 
 /** Returns the host of an incident that may still be waiting to be grouped. */
 function ungroupedHost(
   { group, notified, acknowledged_by, subject }: Incident,
-  { monitors }: TroubleFacts,
+  { monitors }: ProblemSources,
 ): string {
   const monitor = monitors?.get(subject.id);
   return group || notified || acknowledged_by || !monitor?.target || monitor.kind === "heartbeat"
@@ -141,21 +151,26 @@ function ungroupedHost(
     : splitTarget(monitor.target).host;
 }
 
-/** Incidents are only grouped when their alert is due. Until then, identical failures on one host share a banner. */
-function incidentTroubles(incidents: Incident[], facts: TroubleFacts): Trouble[] {
+/**
+ * Incidents are only grouped when their alert is due. Until then, identical failures on one host
+ * share a banner.
+ */
+function incidentProblems(incidents: Incident[], sources: ProblemSources): ActiveProblem[] {
   return flatGroup(
     incidents,
-    (incident) => ungroupedHost(incident, facts),
+    (incident) => ungroupedHost(incident, sources),
     ({ cause }) => cause,
   ).flatMap(([host, , similar]) => {
-    if (!host || similar.length < MIN_SIMILAR_FAILURES)
-      return similar.map((incident) => causeTrouble(incident, facts));
+    if (!host || similar.length < MIN_SIMILAR_FAILURES) {
+      return similar.map((incident) => incidentOrGroupProblem(incident, sources));
+    }
 
     const subjects = similar.map(({ subject }) => subject.id);
-    const isSuppressed = subjects.every((id) => facts.monitors?.get(id)?.held_until);
+    const isSuppressed = subjects.every((id) => sources.monitors?.get(id)?.held_until);
+
     return {
       isOutage: similar.some((incident) => incidentState(incident) === "down"),
-      what: `Multiple monitors on ${host} are failing`,
+      title: `Multiple monitors on ${host} are failing`,
       notes: [
         abbreviateNames(similar.map(({ subject }) => subject.name)),
         isSuppressed ? "Notifications suppressed" : "No alert sent yet",
@@ -168,97 +183,119 @@ function incidentTroubles(incidents: Incident[], facts: TroubleFacts): Trouble[]
 }
 
 /** How many monitors with this verdict an incident's banner can account for. */
-function coveredMonitors(
+function countCoveredMonitors(
   incident: Incident,
   verdict: "down" | "degraded",
-  facts: TroubleFacts,
+  sources: ProblemSources,
 ): number {
   const group = sharedCause(incident);
-  if (!group)
+  if (!group) {
     return Number(incident.subject.kind === "monitor" && incidentState(incident) === verdict);
-  return verdict === "degraded" || groupTrouble(incident, group, facts).isOutage
+  }
+
+  return verdict === "degraded" || groupProblem(incident, group, sources).isOutage
     ? (group.unresolved_count ?? 0)
     : 0;
 }
 
-/** The outages first. An agent or a channel is listed at once, although its incident opens minutes later. */
-export function troubles(facts: TroubleFacts): Trouble[] {
-  const { counts, incidents, agents, channels } = facts;
-  const isReported = (kind: string, key: string): boolean =>
+/**
+ * Returns all active problems, outages first. Offline agents and failing channels are included
+ * immediately, without waiting for their incidents to open.
+ */
+export function activeProblems(sources: ProblemSources): ActiveProblem[] {
+  const { counts, incidents, agents, channels } = sources;
+
+  const hasIncident = (kind: string, key: string): boolean =>
     incidents.some(
       ({ subject }) => subject.kind === kind && [subject.id, subject.name].includes(key),
     );
-  const unlisted = (verdict: "down" | "degraded"): Trouble[] => {
-    const listed = sum(incidents, (incident) => coveredMonitors(incident, verdict, facts));
-    const what = `${plural(counts[verdict], "monitor is", "monitors are")} ${verdict}`;
-    return counts[verdict] > listed
-      ? [{ isOutage: verdict === "down", what, notes: [], to: `/?state=${verdict}` }]
+
+  const problemsWithoutIncident = (verdict: "down" | "degraded"): ActiveProblem[] => {
+    const coveredCount = sum(incidents, (incident) =>
+      countCoveredMonitors(incident, verdict, sources),
+    );
+    const title = `${plural(counts[verdict], "monitor is", "monitors are")} ${verdict}`;
+
+    return counts[verdict] > coveredCount
+      ? [{ isOutage: verdict === "down", title, notes: [], to: `/?state=${verdict}` }]
       : [];
   };
+
   const offline = agents.filter(
     (agent) =>
-      isOffline(agent) && !isReported("agent", agent.id) && !isReported("region", agent.region),
+      isOffline(agent) && !hasIncident("agent", agent.id) && !hasIncident("region", agent.region),
   );
   const failing = channels.filter(
-    (channel) => channel.enabled && channel.failing_since && !isReported("channel", channel.id),
+    (channel) => channel.enabled && channel.failing_since && !hasIncident("channel", channel.id),
   );
-  const all: Trouble[] = [
-    ...unlisted("down"),
+  const problems: ActiveProblem[] = [
+    ...problemsWithoutIncident("down"),
     ...failing.map(({ id, name, failing_since }) => ({
       isOutage: false,
-      what: channelFails(name),
-      notes: [UNDELIVERED],
+      title: channelFailureTitle(name),
+      notes: [DELIVERY_RETRY_NOTE],
       since: failing_since,
       to: `/notifications#${id}`,
     })),
     ...offline.map(({ id, region, host_name, last_heartbeat_at }) => ({
       isOutage: false,
-      what: `An agent in ${region} is offline`,
+      title: `An agent in ${region} is offline`,
       notes: [`Host ${host_name}`],
       since: last_heartbeat_at,
       to: `/regions?view=agents#${id}`,
     })),
-    // The differences between regions already say what an incident of latency says.
-    ...incidentTroubles(
+    // Skip latency incidents, which are already shown as regional differences.
+    ...incidentProblems(
       incidents.filter(({ subject }) => subject.kind !== "latency"),
-      facts,
+      sources,
     ),
-    ...unlisted("degraded"),
+    ...problemsWithoutIncident("degraded"),
   ];
-  return all.sort((a, b) => Number(b.isOutage) - Number(a.isOutage));
+
+  return problems.sort((a, b) => Number(b.isOutage) - Number(a.isOutage));
 }
 
-/** What to say if nothing is known to be wrong. Only evidence of every monitor and region is green. */
-export function calm(
+/** The status to show when there are no active problems. Missing data never counts as up. */
+export function overallStatus(
   counts: BoardCounts,
   regions: RegionSummary[],
   isComplete: boolean,
 ): { state: "up" | "unknown" | "degraded"; text: string } {
-  const named = (...states: string[]): string =>
+  const regionNamesInState = (...states: string[]): string =>
     regions
       .filter(({ state, isIdle }) => states.includes(state) && !isIdle)
       .map(({ name }) => name)
       .join(", ");
-  if (counts.failing_unconfirmed)
+
+  if (counts.failing_unconfirmed) {
     return {
       state: "degraded",
       text: `${plural(counts.failing_unconfirmed, "monitor is", "monitors are")} failing, not yet confirmed`,
     };
-  if (counts.unknown > 0)
+  }
+  if (counts.unknown > 0) {
     return { state: "unknown", text: `No data for ${plural(counts.unknown, "monitor")}` };
-  if (named("down", "degraded", "failing"))
+  }
+  if (regionNamesInState("down", "degraded", "failing")) {
     return {
       state: "degraded",
-      text: `Some checks are failing or slow in ${named("down", "degraded", "failing")}`,
+      text: `Some checks are failing or slow in ${regionNamesInState("down", "degraded", "failing")}`,
     };
+  }
   if (!isComplete) return { state: "unknown", text: "Some status data is unavailable" };
-  if (named("unknown"))
-    return { state: "unknown", text: `Some monitors have no data from ${named("unknown")}` };
-  if (counts.up === 0)
+  if (regionNamesInState("unknown")) {
+    return {
+      state: "unknown",
+      text: `Some monitors have no data from ${regionNamesInState("unknown")}`,
+    };
+  }
+  if (counts.up === 0) {
     return {
       state: "unknown",
       text: counts.disabled > 0 ? "All monitors are paused" : "No monitors yet",
     };
+  }
+
   return {
     state: "up",
     text:

@@ -1,161 +1,199 @@
-// The regions of a monitor in the list: a cell for each, or one line where the cells have no room.
+// A monitor's status by region: one cell per region, or a compact list on narrow screens.
 // biome-ignore-all lint/a11y/useSemanticElements: the rows of the list are a CSS grid, and not a table.
 import type { JSX } from "preact";
 import type { BoardItem, BoardSeat } from "../api/types";
-import { briefReason } from "../monitors/failure-reasons";
+import { shortReasonLabel } from "../monitors/failure-reasons";
 import { millis } from "../time";
-import { ORDER, STATE, type State, UNCONFIRMED, reason } from "../words";
+import { ORDER, STATE, type State, UNCONFIRMED, reasonLabel } from "../words";
 import { Badge, Glyph, shownState, toState } from "../parts/glyph";
 
-/** One line has room for this many letters of regions and their states. */
-const LINE_LETTERS = 36;
+/** The number of characters that fit on one line of region badges. */
+const MAX_BADGE_LINE_LENGTH = 36;
 
-interface SeatsProps {
+interface RegionCellsProps {
   item: BoardItem;
   regions: string[];
   /** The regions that are slower than usual. */
-  slow: string[];
+  slowRegions: string[];
 }
 
-interface SeatProps {
-  seat: BoardSeat;
+interface RegionCellProps {
+  regionStatus: BoardSeat;
   isSlow: boolean;
   name?: string;
 }
 
-const seatState = (seat: BoardSeat): State =>
-  shownState(toState(seat.state), seat.failing_unconfirmed);
+const displayState = (regionStatus: BoardSeat): State =>
+  shownState(toState(regionStatus.state), regionStatus.failing_unconfirmed);
 
-/** A duration says nothing about any other reason, such as an expiring certificate. */
-const showsDuration = (seat: BoardSeat): boolean =>
-  seatState(seat) === "up" || (seat.state === "degraded" && seat.reason === "latency");
+/** For other problems, such as an expiring certificate, the reason is more useful than the time. */
+const showsDuration = (regionStatus: BoardSeat): boolean =>
+  displayState(regionStatus) === "up" ||
+  (regionStatus.state === "degraded" && regionStatus.reason === "latency");
 
 const httpStatus = ({ status }: BoardSeat): string | undefined =>
   status ? `HTTP ${status}` : undefined;
 
-function textOf({ seat, isSlow, name }: SeatProps): string {
-  const said = showsDuration(seat)
-    ? millis(seat.duration)
-    : (httpStatus(seat) ?? briefReason(seat.reason));
-  return [name, isSlow && seatState(seat) === "up" && "↑", said || STATE[seatState(seat)]]
+function cellText({ regionStatus, isSlow, name }: RegionCellProps): string {
+  const detail = showsDuration(regionStatus)
+    ? millis(regionStatus.duration)
+    : (httpStatus(regionStatus) ?? shortReasonLabel(regionStatus.reason));
+  return [
+    name,
+    isSlow && displayState(regionStatus) === "up" && "↑",
+    detail || STATE[displayState(regionStatus)],
+  ]
     .filter(Boolean)
     .join(" ");
 }
 
-function titleOf(seat: BoardSeat): string {
-  if (seat.failing_unconfirmed) return UNCONFIRMED;
-  return seat.awaiting_check ? "Not checked since the failure started" : reason(seat.reason);
+function cellTooltip(regionStatus: BoardSeat): string {
+  if (regionStatus.failing_unconfirmed) return UNCONFIRMED;
+  return regionStatus.awaiting_check
+    ? "Not checked since the failure started"
+    : reasonLabel(regionStatus.reason);
 }
 
-function Seat(props: SeatProps): JSX.Element {
-  const { seat, isSlow, name } = props;
-  const state = seatState(seat);
-  const isMarked = isSlow && state === "up";
+function RegionCell(props: RegionCellProps): JSX.Element {
+  const { regionStatus, isSlow, name } = props;
+  const state = displayState(regionStatus);
+  const showsSlowdown = isSlow && state === "up";
+  const classes = [
+    "seat",
+    showsSlowdown ? "degraded" : state,
+    showsDuration(regionStatus) ? "" : "worded",
+    regionStatus.awaiting_check ? "awaiting" : "",
+  ];
+
   return (
     <span
       role={name ? undefined : "cell"}
-      class={`seat ${isMarked ? "degraded" : state} ${showsDuration(seat) ? "" : "worded"} ${seat.awaiting_check ? "awaiting" : ""}`}
-      title={isMarked ? "slower than usual" : titleOf(seat)}
+      class={classes.join(" ")}
+      title={showsSlowdown ? "slower than usual" : cellTooltip(regionStatus)}
     >
       {state !== "up" && <Glyph state={state} label />}
-      {textOf(props)}
+      {cellText(props)}
     </span>
   );
 }
 
-/** One of the regions, if all have the same trouble. */
-function commonTrouble({ seats, enabled }: BoardItem): BoardSeat | null {
-  const [first, ...others] = seats.filter((seat) => seat !== null);
+/** Returns the first region's status if all regions are failing in the same way. */
+function findSharedFailure({ seats, enabled }: BoardItem): BoardSeat | null {
+  const [first, ...others] = seats.filter((regionStatus) => regionStatus !== null);
   if (!enabled || !first?.reason || showsDuration(first) || others.length === 0) return null;
+
   return others.every(
-    (seat) =>
-      seat.state === first.state && seat.reason === first.reason && seat.status === first.status,
+    (regionStatus) =>
+      regionStatus.state === first.state &&
+      regionStatus.reason === first.reason &&
+      regionStatus.status === first.status,
   )
     ? first
     : null;
 }
 
-const Everywhere = ({ seat }: { seat: BoardSeat }): JSX.Element => (
-  <Badge
-    state={toState(seat.state)}
-  >{`${httpStatus(seat) ?? reason(seat.reason)}${seat.state === "down" ? " in all regions" : ""}`}</Badge>
-);
+function AllRegionsBadge({ regionStatus }: { regionStatus: BoardSeat }): JSX.Element {
+  const failure = httpStatus(regionStatus) ?? reasonLabel(regionStatus.reason);
+  const text = regionStatus.state === "down" ? `${failure} in all regions` : failure;
+  return <Badge state={toState(regionStatus.state)}>{text}</Badge>;
+}
 
-export function Seats({ item, regions, slow }: SeatsProps): JSX.Element {
-  const common = commonTrouble(item);
-  if (common)
+export function RegionCells({ item, regions, slowRegions }: RegionCellsProps): JSX.Element {
+  const sharedFailure = findSharedFailure(item);
+  if (sharedFailure) {
     return (
       <span
         role="cell"
-        class={`seat all ${common.state}`}
+        class={`seat all ${sharedFailure.state}`}
         style={{ gridColumn: `span ${regions.length}` }}
       >
-        <Everywhere seat={common} />
+        <AllRegionsBadge regionStatus={sharedFailure} />
       </span>
     );
-  const cells = regions.map((region, place) => {
-    const seat = item.seats[place];
-    return seat && item.enabled ? (
-      <Seat key={region} seat={seat} isSlow={slow.includes(region)} />
+  }
+
+  const cells = regions.map((region, index) => {
+    const regionStatus = item.seats[index];
+    return regionStatus && item.enabled ? (
+      <RegionCell key={region} regionStatus={regionStatus} isSlow={slowRegions.includes(region)} />
     ) : (
       <span role="cell" class="seat none" key={region}>
-        {seat ? "" : "–"}
+        {regionStatus ? "" : "–"}
       </span>
     );
   });
+
   return <>{cells}</>;
 }
 
-/** Names the regions that are not well, the worst first. If all are well, it gives their span of durations. */
-export function RegionLine({ item, regions, slow }: SeatsProps): JSX.Element {
-  const common = commonTrouble(item);
-  if (common || !item.enabled)
+/** Lists unhealthy regions, worst first. If all regions are healthy, shows their response times. */
+export function CompactRegionList({ item, regions, slowRegions }: RegionCellsProps): JSX.Element {
+  const sharedFailure = findSharedFailure(item);
+  if (sharedFailure || !item.enabled) {
     return (
       <span role="cell" class="regions">
-        {common && <Everywhere seat={common} />}
+        {sharedFailure && <AllRegionsBadge regionStatus={sharedFailure} />}
       </span>
     );
-  const all = regions.flatMap((name, place) =>
-    item.seats[place] ? { name, seat: item.seats[place], isSlow: slow.includes(name) } : [],
+  }
+
+  const cells = regions.flatMap((name, index) =>
+    item.seats[index]
+      ? { name, regionStatus: item.seats[index], isSlow: slowRegions.includes(name) }
+      : [],
   );
-  const gravity = ({ seat }: SeatProps): number => ORDER.indexOf(seatState(seat));
-  const unwell = all
-    .filter(({ seat, isSlow }) => isSlow || seatState(seat) !== "up")
-    .sort((a, b) => gravity(a) - gravity(b));
-  if (unwell.length === 0)
+
+  const severityRank = ({ regionStatus }: RegionCellProps): number =>
+    ORDER.indexOf(displayState(regionStatus));
+
+  const unhealthy = cells
+    .filter(({ regionStatus, isSlow }) => isSlow || displayState(regionStatus) !== "up")
+    .sort((a, b) => severityRank(a) - severityRank(b));
+  if (unhealthy.length === 0) {
     return (
       <span role="cell" class="regions">
-        <span class="seat">{allWell(all)}</span>
+        <span class="seat">{describeHealthyRegions(cells)}</span>
       </span>
     );
-  const shown = unwell.filter(
-    (_, place) =>
-      place === 0 ||
-      unwell
-        .slice(0, place + 1)
-        .map(textOf)
-        .join("").length <= LINE_LETTERS,
+  }
+
+  const visible = unhealthy.filter(
+    (_, index) =>
+      index === 0 ||
+      unhealthy
+        .slice(0, index + 1)
+        .map(cellText)
+        .join("").length <= MAX_BADGE_LINE_LENGTH,
   );
-  const more = unwell.length - shown.length;
-  const up = all.filter((one) => !unwell.includes(one) && !one.seat.awaiting_check).length;
+
+  const hiddenCount = unhealthy.length - visible.length;
+  const upCount = cells.filter(
+    (cell) => !unhealthy.includes(cell) && !cell.regionStatus.awaiting_check,
+  ).length;
+
   return (
     <span role="cell" class="regions">
-      {shown.map((one) => (
-        <Seat key={one.name} {...one} />
+      {visible.map((cell) => (
+        <RegionCell key={cell.name} {...cell} />
       ))}
       <small>
-        {[more > 0 && `+${more} more`, up > 0 && `${up} up`].filter(Boolean).join(", ")}
+        {[hiddenCount > 0 && `+${hiddenCount} more`, upCount > 0 && `${upCount} up`]
+          .filter(Boolean)
+          .join(", ")}
       </small>
     </span>
   );
 }
 
-/** Plain text has no badges and no count beside it. */
-const PLAIN_LINE_LETTERS = 52;
+/** More characters fit on a line without badges. */
+const MAX_TEXT_LINE_LENGTH = 52;
 
-function allWell(all: SeatProps[]): string {
-  const each = all.map(textOf).join(" · ");
-  if (each.length <= PLAIN_LINE_LETTERS || all.length === 1) return each;
-  const durations = all.flatMap(({ seat }) => seat.duration ?? []);
-  return `Up in ${all.length} regions${durations.length > 0 ? `, ${millis(Math.min(...durations))} to ${millis(Math.max(...durations))}` : ""}`;
+function describeHealthyRegions(cells: RegionCellProps[]): string {
+  const fullText = cells.map(cellText).join(" · ");
+  if (fullText.length <= MAX_TEXT_LINE_LENGTH || cells.length === 1) return fullText;
+
+  const durations = cells.flatMap(({ regionStatus }) => regionStatus.duration ?? []);
+  const summary = `Up in ${cells.length} regions`;
+  if (durations.length === 0) return summary;
+  return `${summary}, ${millis(Math.min(...durations))} to ${millis(Math.max(...durations))}`;
 }

@@ -1,6 +1,6 @@
-// How each region stands now.
+// Summarises the current health of each region.
 import { median } from "d3-array";
-import type { Agent, BoardItem, RegionDifference } from "../api/types";
+import type { Agent, BoardItem, BoardSeat, RegionDifference } from "../api/types";
 import { millis, plural } from "../time";
 import type { State } from "../words";
 import { isOffline } from "./offline";
@@ -8,133 +8,173 @@ import { isOffline } from "./offline";
 export interface RegionSummary {
   name: string;
   state: Exclude<State, "paused">;
-  /** The worst that is true of it, in a word or two. */
+  /** A short status, such as "Offline" or "3 down". */
   headline: string;
   detail: string;
   since?: string | null;
-  /** It checks no monitor. */
+  /** Whether the region has no monitors to check. */
   isIdle?: boolean;
 }
 
-export interface RegionFacts {
+export interface RegionSummaryInput {
   regions: string[];
   items: Iterable<BoardItem>;
   agents: Agent[];
   differences: RegionDifference[];
-  /** Whether all of this is loaded and current. Without that, no region is up. */
+  /** Whether all data has loaded and is up to date. If not, no region is shown as up. */
   isComplete: boolean;
 }
 
-export function summarise({
-  regions,
-  items,
-  agents,
-  differences,
-  isComplete,
-}: RegionFacts): RegionSummary[] {
-  const tallies = regions.map((name) => ({
-    name,
-    up: 0,
-    failing: 0,
-    awaiting: 0,
-    degraded: 0,
-    down: 0,
-    unknown: 0,
-    durations: [] as number[],
-  }));
+/** The number of enabled monitors in each state in one region. */
+interface RegionTally {
+  name: string;
+  up: number;
+  failing: number;
+  awaiting: number;
+  degraded: number;
+  down: number;
+  unknown: number;
+  /** The response times of the monitors that are up, in milliseconds. */
+  durations: number[];
+}
+
+export function summariseRegions(input: RegionSummaryInput): RegionSummary[] {
+  return tallyRegions(input).map((tally) => summariseRegion(tally, input));
+}
+
+function tallyState(status: BoardSeat): BoardSeat["state"] | "failing" | "awaiting" {
+  if (status.failing_unconfirmed) return "failing";
+  return status.awaiting_check ? "awaiting" : status.state;
+}
+
+function tallyRegions({ regions, items }: RegionSummaryInput): RegionTally[] {
+  const tallies = regions.map(
+    (name): RegionTally => ({
+      name,
+      up: 0,
+      failing: 0,
+      awaiting: 0,
+      degraded: 0,
+      down: 0,
+      unknown: 0,
+      durations: [],
+    }),
+  );
+
   for (const { enabled, seats } of items) {
-    for (const [place, seat] of enabled ? seats.entries() : []) {
-      const tally = tallies[place];
-      if (!seat || !tally) continue;
-      const state = seat.failing_unconfirmed
-        ? "failing"
-        : seat.awaiting_check
-          ? "awaiting"
-          : seat.state;
+    if (!enabled) continue;
+
+    for (const [index, status] of seats.entries()) {
+      const tally = tallies[index];
+      if (!status || !tally) continue;
+
+      const state = tallyState(status);
       tally[state] += 1;
-      if (state === "up" && typeof seat.duration === "number") tally.durations.push(seat.duration);
+      if (state === "up" && typeof status.duration === "number") {
+        tally.durations.push(status.duration);
+      }
     }
   }
-  return tallies.map(
-    ({ name, up, failing, awaiting, degraded, down, unknown, durations }): RegionSummary => {
-      const own = agents.filter((agent) => agent.region === name);
-      const offline = own.filter(isOffline);
-      const lastSeen = offline
-        .map((agent) => agent.last_heartbeat_at)
-        .sort()
-        .at(-1);
-      const difference = (kind: string): RegionDifference | undefined =>
-        differences.find((one) => one.kind === kind && (one.region ?? name) === name);
-      const slow = difference("slow");
-      const others = isComplete ? `${up.toLocaleString()} up` : "";
-      if (offline.length > 0 && offline.length === own.length)
-        return {
-          name,
-          state: down > 0 ? "down" : "degraded",
-          headline: "Offline",
-          detail: "",
-          since: lastSeen,
-        };
-      if (down > 0)
-        return {
-          name,
-          state: "down",
-          headline: `${down.toLocaleString()} down`,
-          detail: others,
-          since: difference("failing")?.since,
-        };
-      if (failing > 0)
-        return {
-          name,
-          state: "failing",
-          headline: `${failing.toLocaleString()} failing`,
-          detail: "not yet confirmed",
-        };
-      if (slow) return { name, state: "degraded", headline: "Slow", detail: "", since: slow.since };
-      if (degraded > 0)
-        return {
-          name,
-          state: "degraded",
-          headline: `${degraded.toLocaleString()} degraded`,
-          detail: others,
-        };
-      if (offline.length > 0)
-        return {
-          name,
-          state: "degraded",
-          headline: `${plural(offline.length, "agent")} offline`,
-          detail: "",
-          since: lastSeen,
-        };
-      if (unknown > 0)
-        return {
-          name,
-          state: "unknown",
-          headline: "No data",
-          detail: `for ${plural(unknown, "monitor")}`,
-        };
-      if (!isComplete) return { name, state: "unknown", headline: "Unknown", detail: "" };
-      if (up === 0 && awaiting > 0)
-        return {
-          name,
-          state: "unknown",
-          headline: "Not checked",
-          detail: "since the failure started",
-        };
-      if (up === 0)
-        return {
-          name,
-          state: "unknown",
-          headline: "No checks",
-          detail: own.length === 0 ? "no agents" : "no monitors",
-          isIdle: true,
-        };
-      return {
-        name,
-        state: "up",
-        headline: others,
-        detail: durations.length > 0 ? `median ${millis(median(durations))}` : "",
-      };
-    },
-  );
+
+  return tallies;
+}
+
+/** Conditions are tested in order of severity, so the summary describes the worst problem. */
+function summariseRegion(
+  { name, up, failing, awaiting, degraded, down, unknown, durations }: RegionTally,
+  { agents, differences, isComplete }: RegionSummaryInput,
+): RegionSummary {
+  const regionAgents = agents.filter((agent) => agent.region === name);
+  const offline = regionAgents.filter(isOffline);
+  const lastSeen = offline
+    .map((agent) => agent.last_heartbeat_at)
+    .sort()
+    .at(-1);
+
+  const findDifference = (kind: string): RegionDifference | undefined =>
+    differences.find(
+      (difference) => difference.kind === kind && (difference.region ?? name) === name,
+    );
+
+  const slowdown = findDifference("slow");
+  const upCountText = isComplete ? `${up.toLocaleString()} up` : "";
+  if (offline.length > 0 && offline.length === regionAgents.length) {
+    return {
+      name,
+      state: down > 0 ? "down" : "degraded",
+      headline: "Offline",
+      detail: "",
+      since: lastSeen,
+    };
+  }
+  if (down > 0) {
+    return {
+      name,
+      state: "down",
+      headline: `${down.toLocaleString()} down`,
+      detail: upCountText,
+      since: findDifference("failing")?.since,
+    };
+  }
+  if (failing > 0) {
+    return {
+      name,
+      state: "failing",
+      headline: `${failing.toLocaleString()} failing`,
+      detail: "not yet confirmed",
+    };
+  }
+  if (slowdown) {
+    return { name, state: "degraded", headline: "Slow", detail: "", since: slowdown.since };
+  }
+  if (degraded > 0) {
+    return {
+      name,
+      state: "degraded",
+      headline: `${degraded.toLocaleString()} degraded`,
+      detail: upCountText,
+    };
+  }
+  if (offline.length > 0) {
+    return {
+      name,
+      state: "degraded",
+      headline: `${plural(offline.length, "agent")} offline`,
+      detail: "",
+      since: lastSeen,
+    };
+  }
+  if (unknown > 0) {
+    return {
+      name,
+      state: "unknown",
+      headline: "No data",
+      detail: `for ${plural(unknown, "monitor")}`,
+    };
+  }
+  if (!isComplete) return { name, state: "unknown", headline: "Unknown", detail: "" };
+  if (up === 0 && awaiting > 0) {
+    return {
+      name,
+      state: "unknown",
+      headline: "Not checked",
+      detail: "since the failure started",
+    };
+  }
+  if (up === 0) {
+    return {
+      name,
+      state: "unknown",
+      headline: "No checks",
+      detail: regionAgents.length === 0 ? "no agents" : "no monitors",
+      isIdle: true,
+    };
+  }
+
+  return {
+    name,
+    state: "up",
+    headline: upCountText,
+    detail: durations.length > 0 ? `median ${millis(median(durations))}` : "",
+  };
 }

@@ -1,61 +1,74 @@
-// The order of the list of monitors. The address holds it: `sort=name`, `sort=-uptime`, `sort=-region:eu-west`.
+// Sorts the monitor list. The order is kept in the URL, such as `sort=name` or `sort=-uptime`.
 import type { BoardItem } from "../api/types";
 
-/** Uptime is loaded in portions, so only a list of at most this many monitors sorts by it. */
-export const MOST_BY_UPTIME = 1000;
+/** Uptime is loaded in batches, so sorting a longer list would take too many requests. */
+export const MAX_MONITORS_FOR_UPTIME_SORT = 1000;
 
-export interface Sorting {
-  /** `name`, `uptime` or `region:NAME`. Any other column is the order by state. */
+export interface SortOrder {
+  /** `name`, `uptime` or `region:NAME`. Any other value sorts by status. */
   column: string;
   isDescending: boolean;
 }
 
-export const sortingOf = (text: string): Sorting => ({
+export const parseSortOrder = (text: string): SortOrder => ({
   column: text.replace(/^-/, "") || "state",
   isDescending: text.startsWith("-"),
 });
 
-/** The text for the address after a click on a column. The first click puts the worst on top. */
-export function nextSorting(present: Sorting, column: string): string | null {
+/** Returns the `sort` parameter after a column is clicked. The first click sorts worst first. */
+export function nextSortParam(current: SortOrder, column: string): string | null {
   const isDescending =
-    present.column === column ? !present.isDescending : column.startsWith("region:");
+    current.column === column ? !current.isDescending : column.startsWith("region:");
   return column === "state" && !isDescending ? null : `${isDescending ? "-" : ""}${column}`;
 }
 
 export const nameKey = ({ title, name }: BoardItem): string => title?.toLowerCase() ?? name;
 
-/** Far quicker than a collation, and as good for ASCII. */
-export const compare = <T extends string | number>(a: T, b: T): number =>
-  a < b ? -1 : a > b ? 1 : 0;
-
-/** A failure counts as the longest duration. */
-function durationIn({ enabled, seats }: BoardItem, place: number): number | null | undefined {
-  const seat = enabled ? seats[place] : null;
-  return seat?.state === "down" ? Infinity : seat?.state === "unknown" ? null : seat?.duration;
+/** Much faster than `localeCompare`, and sufficient for ASCII. */
+export function compare<T extends string | number>(a: T, b: T): number {
+  if (a < b) return -1;
+  return a > b ? 1 : 0;
 }
 
-/** `items` are in the order by state, which also decides between equal values. Monitors without a value come last. */
-export function sorted(
+/** Failed checks sort as the slowest. */
+function responseTimeInRegion(
+  { enabled, seats }: BoardItem,
+  regionIndex: number,
+): number | null | undefined {
+  const regionStatus = enabled ? seats[regionIndex] : null;
+  if (regionStatus?.state === "down") return Infinity;
+  return regionStatus?.state === "unknown" ? null : regionStatus?.duration;
+}
+
+type SortKey = (item: BoardItem) => string | number | null | undefined;
+
+function sortKeyForColumn(
+  column: string,
+  regions: string[],
+  uptimes?: Map<string, number | null>,
+): SortKey | null {
+  if (column === "name") return nameKey;
+  if (column === "uptime") return ({ id }) => uptimes?.get(id);
+
+  const regionIndex = regions.findIndex((region) => column === `region:${region}`);
+  return regionIndex >= 0 ? (item) => responseTimeInRegion(item, regionIndex) : null;
+}
+
+/** `items` must already be sorted by status, which breaks ties. Missing values sort last. */
+export function sortMonitors(
   items: BoardItem[],
-  { column, isDescending }: Sorting,
+  { column, isDescending }: SortOrder,
   regions: string[],
   uptimes?: Map<string, number | null>,
 ): BoardItem[] {
-  const place = regions.findIndex((region) => column === `region:${region}`);
-  const keyOf =
-    column === "name"
-      ? nameKey
-      : column === "uptime"
-        ? ({ id }: BoardItem) => uptimes?.get(id)
-        : place >= 0
-          ? (item: BoardItem) => durationIn(item, place)
-          : null;
-  if (!keyOf) return isDescending && column === "state" ? items.toReversed() : items;
-  const keyed = items.map((item) => ({ item, key: keyOf(item) ?? null }));
-  keyed.sort((a, b) =>
+  const sortKey = sortKeyForColumn(column, regions, uptimes);
+  if (!sortKey) return isDescending && column === "state" ? items.toReversed() : items;
+
+  const itemsWithKeys = items.map((item) => ({ item, key: sortKey(item) ?? null }));
+  itemsWithKeys.sort((a, b) =>
     a.key === null || b.key === null
       ? Number(a.key === null) - Number(b.key === null)
       : compare(a.key, b.key) * (isDescending ? -1 : 1),
   );
-  return keyed.map(({ item }) => item);
+  return itemsWithKeys.map(({ item }) => item);
 }

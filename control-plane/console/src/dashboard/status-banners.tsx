@@ -1,87 +1,107 @@
-// The top of the start page: is anything wrong, where, and since when?
+// The banners at the top of the dashboard, which show active problems or the overall status.
 import { CircleCheck, CircleDashed, OctagonX, TriangleAlert } from "lucide-preact";
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
 import type { BoardCounts, Incident, PageIncident, RegionDifference } from "../api/types";
-import { sentence } from "../errors";
-import { Differences, Since } from "../regions/differences";
+import { formatError } from "../errors";
+import { DifferenceList, SinceTime } from "../regions/differences";
 import { href } from "../routes";
 import { span } from "../time";
-import { LISTED, type Present, hasLoaded } from "./fleet-status";
-import { type Trouble, calm, troubles } from "./problems";
+import { MAX_PAGE_SIZE, type FleetStatus, hasLoaded } from "./fleet-status";
+import { type ActiveProblem, overallStatus, activeProblems } from "./problems";
 
-const CHANNELS_SECONDS = 10;
-/** More would push the monitors out of sight. */
-const SHOWN = 4;
+const CHANNELS_REFRESH_SECONDS = 10;
+/** Limits the banners so that the monitor list stays on screen. */
+const MAX_BANNERS = 4;
 const ICONS = { up: CircleCheck, unknown: CircleDashed, degraded: TriangleAlert };
 
-interface SituationProps {
+interface StatusBannersProps {
   incidents: Pick<Loaded<PageIncident>, "data" | "error">;
   counts: BoardCounts | undefined;
-  present: Present;
+  fleetStatus: FleetStatus;
   /** The unresolved incidents in groups. */
   members: Incident[];
 }
 
-export function Situation({ incidents, counts, present, members }: SituationProps): JSX.Element {
-  const channels = useLoad("/channels", { query: { limit: LISTED } }, CHANNELS_SECONDS);
-  const { agents, differences, regions } = present;
-  const loads = [incidents, channels, agents, differences];
-  const facts = {
+export function StatusBanners({
+  incidents,
+  counts,
+  fleetStatus,
+  members,
+}: StatusBannersProps): JSX.Element {
+  const channels = useLoad(
+    "/channels",
+    { query: { limit: MAX_PAGE_SIZE } },
+    CHANNELS_REFRESH_SECONDS,
+  );
+  const { agents, differences, regions } = fleetStatus;
+  const requests = [incidents, channels, agents, differences];
+  const sources = {
     incidents: incidents.data?.items ?? [],
     agents: agents.data?.items ?? [],
     channels: channels.data?.items ?? [],
     monitors: live.value?.items,
   };
-  const all = counts ? troubles({ counts, members, ...facts }) : [];
-  const error = [incidents, channels, agents].find((load) => load.error)?.error;
-  const isWaiting = !live.value || loads.some((load) => !load.data && !load.error);
-  // A regional failure adds nothing to an outage's banner, or to the banner of the only monitor that it affects.
-  const isRepeated = ({ kind, monitors }: RegionDifference): boolean => {
-    const banners = all.slice(0, SHOWN).filter(({ isOutage }) => isOutage || monitors.length === 1);
+
+  const problems = counts ? activeProblems({ counts, members, ...sources }) : [];
+  const error = [incidents, channels, agents].find((request) => request.error)?.error;
+  const isLoading = !live.value || requests.some((request) => !request.data && !request.error);
+
+  // Hide a regional failure if the visible banners already cover all of its monitors.
+  const isRedundant = ({ kind, monitors }: RegionDifference): boolean => {
+    const banners = problems
+      .slice(0, MAX_BANNERS)
+      .filter(({ isOutage }) => isOutage || monitors.length === 1);
     return (
       kind === "failing" &&
       monitors.every(({ id }) => banners.some(({ subjects }) => subjects?.includes(id)))
     );
   };
-  const further = differences.data && {
+
+  const remainingDifferences = differences.data && {
     ...differences.data,
-    items: differences.data.items.filter((one) => !isRepeated(one)),
+    items: differences.data.items.filter((difference) => !isRedundant(difference)),
   };
-  const isCalm = all.length === 0 && !differences.data?.items.length;
+  const hasNoProblems = problems.length === 0 && !differences.data?.items.length;
+
   return (
     <section class="situation" aria-label="Current status">
-      {all.length > 0 && (
+      {problems.length > 0 && (
         <ul class="open-incidents" aria-label="Active problems">
-          {all.slice(0, SHOWN).map((trouble) => (
-            <TroubleLine key={trouble.subjects?.[0] ?? trouble.to} {...trouble} />
+          {problems.slice(0, MAX_BANNERS).map((problem) => (
+            <ProblemBanner key={problem.subjects?.[0] ?? problem.to} {...problem} />
           ))}
-          {(all.length > SHOWN || incidents.data?.next_cursor) && (
+          {(problems.length > MAX_BANNERS || incidents.data?.next_cursor) && (
             <li class="further">
               <a href={href("/incidents?state=unresolved")}>View all open incidents</a>
             </li>
           )}
         </ul>
       )}
-      <Differences loaded={{ ...differences, data: further }} most={SHOWN} />
-      {isCalm &&
-        (counts && !isWaiting ? (
-          <Calm {...calm(counts, regions, present.isComplete && loads.every(hasLoaded))} />
+      <DifferenceList
+        loaded={{ ...differences, data: remainingDifferences }}
+        maxVisible={MAX_BANNERS}
+      />
+      {hasNoProblems &&
+        (counts && !isLoading ? (
+          <OverallStatusBanner
+            {...overallStatus(counts, regions, fleetStatus.isComplete && requests.every(hasLoaded))}
+          />
         ) : (
           <p class="banner waits" />
         ))}
       {error && (
         <p class="nothing refused" role="alert">
-          Some data could not be loaded, so this list may be incomplete. {sentence(error)}
+          Some data could not be loaded, so this list may be incomplete. {formatError(error)}
         </p>
       )}
     </section>
   );
 }
 
-function Calm({ state, text }: ReturnType<typeof calm>): JSX.Element {
+function OverallStatusBanner({ state, text }: ReturnType<typeof overallStatus>): JSX.Element {
   const Icon = ICONS[state];
   return (
     <p class={`banner ${state}`}>
@@ -90,21 +110,21 @@ function Calm({ state, text }: ReturnType<typeof calm>): JSX.Element {
   );
 }
 
-export function TroubleLine({
+export function ProblemBanner({
   isOutage,
-  what,
+  title,
   notes,
   since,
   to,
   action,
-}: Trouble & { action?: string }): JSX.Element {
+}: ActiveProblem & { action?: string }): JSX.Element {
   const Icon = isOutage ? OctagonX : TriangleAlert;
   return (
     <li>
       <a class={`banner ${isOutage ? "down" : "degraded"}`} href={href(to)}>
         <Icon role="img" aria-label={isOutage ? "Outage" : "Warning"} />
         <span class="grow">
-          <b>{what}</b>{" "}
+          <b>{title}</b>{" "}
           <span>
             {notes.join(" · ")}
             {action && (
@@ -119,7 +139,7 @@ export function TroubleLine({
           <span class="lasts">
             <b>{span(now() - Date.parse(since))}</b>{" "}
             <span>
-              <Since at={since} />
+              <SinceTime timestamp={since} />
             </span>
           </span>
         )}

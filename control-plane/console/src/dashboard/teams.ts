@@ -4,11 +4,11 @@ import { stateOf } from "../parts/arrange";
 import type { State } from "../words";
 
 /** `teams` is comma-separated, or empty for all monitors. */
-export function boardOfTeams<T extends { items: Map<string, BoardItem>; counts: BoardCounts }>(
-  board: T,
-  teams: string,
-): T {
+export function filterBoardByTeams<
+  T extends { items: Map<string, BoardItem>; counts: BoardCounts },
+>(board: T, teams: string): T {
   if (!teams) return board;
+
   const names = teams.split(",");
   const items = new Map(
     [...board.items].filter(([, { labels }]) => names.includes(labels.team ?? "")),
@@ -23,11 +23,15 @@ export function boardOfTeams<T extends { items: Map<string, BoardItem>; counts: 
     failing_unconfirmed: count("failing"),
     disabled: count("paused"),
   };
+
   return { ...board, items, counts };
 }
 
-/** Drops the regional problems that affect none of `monitors`. A problem lists only its first monitors, so a larger one is kept. */
-export const differencesOf = (
+/**
+ * Drops regional problems that affect none of `monitors`. Problems with a truncated monitor list
+ * are kept, because they might be relevant.
+ */
+export const filterDifferences = (
   page: PageRegionDifference,
   monitors: Map<string, BoardItem>,
 ): PageRegionDifference => ({

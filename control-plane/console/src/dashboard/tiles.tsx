@@ -1,7 +1,7 @@
-// Large figures: the monitors by state, and a tile for each region.
+// The dashboard's summary tiles: monitor counts by status, and the health of each region.
 import type { JSX } from "preact";
 import type { BoardCounts } from "../api/types";
-import { Since } from "../regions/differences";
+import { SinceTime } from "../regions/differences";
 import { Glyph } from "../parts/glyph";
 import { narrow, regionHref } from "../routes";
 import { ORDER, STATE, type State, UNCONFIRMED } from "../words";
@@ -9,18 +9,18 @@ import { countsByState } from "./counts";
 import type { RegionSummary } from "./region-summary";
 import "./tiles.css";
 
-/** More regions get a row of their own, and then smaller tiles. */
-const BESIDE_FIGURES = 4;
-const LARGE_TILES = 12;
+/** Above this limit, the region tiles move to their own row. */
+const MAX_INLINE_TILES = 4;
+const MAX_LARGE_TILES = 12;
 
-interface FiguresProps {
+interface StatusCountsProps {
   counts: BoardCounts | undefined;
-  /** The state that the list shows. */
-  only: State | "";
+  /** The active status filter, or an empty string for none. */
+  selectedState: State | "";
 }
 
-/** Each figure also filters the list. */
-export const StateFigures = ({ counts, only }: FiguresProps): JSX.Element => (
+/** Clicking a count filters the monitor list by that status. */
+export const StatusCounts = ({ counts, selectedState }: StatusCountsProps): JSX.Element => (
   // biome-ignore lint/a11y/useSemanticElements: a fieldset is for the fields of a form.
   <div class="state-figures" role="group" aria-label="Status">
     {ORDER.map((state) => {
@@ -30,9 +30,9 @@ export const StateFigures = ({ counts, only }: FiguresProps): JSX.Element => (
           key={state}
           type="button"
           class={`stat ${count ? state : "zero"}`}
-          aria-pressed={only === state}
+          aria-pressed={selectedState === state}
           title={state === "failing" ? UNCONFIRMED : undefined}
-          onClick={() => narrow({ state: only === state ? null : state })}
+          onClick={() => narrow({ state: selectedState === state ? null : state })}
         >
           <span>
             <Glyph state={state} /> {STATE[state]}
@@ -44,18 +44,20 @@ export const StateFigures = ({ counts, only }: FiguresProps): JSX.Element => (
   </div>
 );
 
+function tileLayoutClass(regionCount: number): string {
+  if (regionCount > MAX_LARGE_TILES) return "many";
+  return regionCount > MAX_INLINE_TILES ? "several" : "few";
+}
+
 export const RegionTiles = ({ regions }: { regions: RegionSummary[] }): JSX.Element => (
-  <ul
-    class={`region-tiles ${regions.length > LARGE_TILES ? "many" : regions.length > BESIDE_FIGURES ? "several" : "few"}`}
-    aria-label="Regions"
-  >
+  <ul class={`region-tiles ${tileLayoutClass(regions.length)}`} aria-label="Regions">
     {regions.map(({ name, state, headline, detail, since }) => (
       <li key={name}>
         <a class={`stat ${state}`} href={regionHref(name)}>
           <span>
             <Glyph state={state} /> {name}
           </span>{" "}
-          <b>{headline}</b> <small>{since ? <Since at={since} /> : detail}</small>
+          <b>{headline}</b> <small>{since ? <SinceTime timestamp={since} /> : detail}</small>
         </a>
       </li>
     ))}

@@ -1,28 +1,29 @@
-// Decides whether the uptime that was loaded still fits a monitor.
+// Decides when a monitor's cached uptime must be reloaded.
 
-/** How long uptime is shown without asking again. */
-const FRESH_MS = 120_000;
-/** While a region fails, the figures fall with each check. */
-const FAILING_FRESH_MS = 15_000;
+const CACHE_TTL_MS = 120_000;
+/** Refresh sooner while a region is failing, because every check changes the numbers. */
+const FAILING_CACHE_TTL_MS = 15_000;
 
-interface Standing {
+interface VerdictState {
   verdict: string;
   since: string;
 }
 
-/** When the uptime of a monitor was asked for, and its verdict at that time. */
-export interface Asked extends Standing {
+/** When a monitor's uptime was requested, and the monitor's verdict at that time. */
+export interface UptimeRequest extends VerdictState {
   at: number;
 }
 
-/** Whether the monitor has had the same verdict since then. */
-export const fits = (asked: Asked, monitor: Standing): boolean =>
-  asked.verdict === monitor.verdict && asked.since === monitor.since;
+/** Whether the monitor's verdict is unchanged since the request. */
+export const hasSameVerdict = (lastRequest: UptimeRequest, monitor: VerdictState): boolean =>
+  lastRequest.verdict === monitor.verdict && lastRequest.since === monitor.since;
 
-export const isDue = (
-  asked: Asked | undefined,
-  monitor: Standing,
+export const needsRefresh = (
+  lastRequest: UptimeRequest | undefined,
+  monitor: VerdictState,
   now: number,
   isFailing = false,
 ): boolean =>
-  !asked || !fits(asked, monitor) || now - asked.at > (isFailing ? FAILING_FRESH_MS : FRESH_MS);
+  !lastRequest ||
+  !hasSameVerdict(lastRequest, monitor) ||
+  now - lastRequest.at > (isFailing ? FAILING_CACHE_TTL_MS : CACHE_TTL_MS);

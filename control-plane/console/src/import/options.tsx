@@ -1,59 +1,63 @@
-// The fields of the import page that belong to one format.
+// Format-specific fields on the import page.
 import type { JSX } from "preact";
 import type { ImportDraft } from "./request";
 import { Field, type Problems } from "../parts/form";
-import { CheckField, LinesField, TextField } from "../parts/inputs";
-import { Repeated } from "../parts/field-list";
+import { CheckboxField, TextAreaField, TextField } from "../parts/inputs";
+import { FieldList } from "../parts/field-list";
 
 interface OptionsProps {
   draft: ImportDraft;
-  change: (part: Partial<ImportDraft>) => void;
+  change: (changes: Partial<ImportDraft>) => void;
   problems: Problems;
 }
 
 export function ImportOptions(props: OptionsProps): JSX.Element | null {
   switch (props.draft.format) {
     case "openapi":
-      return <OpenApi {...props} />;
+      return <OpenApiOptions {...props} />;
     case "postman":
-      return <Postman {...props} />;
+      return <PostmanOptions {...props} />;
     case "urls":
-      return <Urls {...props} />;
+      return <UrlListOptions {...props} />;
     default:
       return null;
   }
 }
 
-const Values = ({ noun, draft, change }: OptionsProps & { noun: string }): JSX.Element => (
+const NameValueFields = ({
+  itemLabel,
+  draft,
+  change,
+}: OptionsProps & { itemLabel: string }): JSX.Element => (
   <div class="more">
-    <Repeated
-      noun={noun}
-      add={`Add a ${noun.toLowerCase()}`}
-      blank={{ name: "", value: "" }}
+    <FieldList
+      itemLabel={itemLabel}
+      addLabel={`Add a ${itemLabel.toLowerCase()}`}
+      emptyItem={{ name: "", value: "" }}
       value={draft.values}
       change={(values) => change({ values })}
     >
-      {(pair, set) => (
+      {(pair, updatePair) => (
         <div class="columns">
           <TextField
             label="Name"
             name="values"
             value={pair.name}
-            change={(name) => set({ name })}
+            change={(name) => updatePair({ name })}
           />
           <TextField
             label="Value"
             name="values"
             value={pair.value}
-            change={(value) => set({ value })}
+            change={(value) => updatePair({ value })}
           />
         </div>
       )}
-    </Repeated>
+    </FieldList>
   </div>
 );
 
-function OpenApi(props: OptionsProps): JSX.Element {
+function OpenApiOptions(props: OptionsProps): JSX.Element {
   const { draft, change, problems } = props;
   return (
     <>
@@ -82,33 +86,33 @@ function OpenApi(props: OptionsProps): JSX.Element {
           change={(credentials) => change({ credentials })}
         />
       </div>
-      <Values noun="Parameter" {...props} />
+      <NameValueFields itemLabel="Parameter" {...props} />
       <details class="more">
         <summary>Choose operations</summary>
         <p class="hint">
           Enter one item per line. Leave these fields empty to import all GET operations.
         </p>
-        <LinesField
+        <TextAreaField
           label="Tags"
           name="tags"
           value={draft.tags}
           change={(tags) => change({ tags })}
         />
-        <LinesField
+        <TextAreaField
           label="Paths"
           name="paths"
           hint="Includes subpaths, so / matches every path."
           value={draft.paths}
           change={(paths) => change({ paths })}
         />
-        <LinesField
+        <TextAreaField
           label="Operations"
           name="operations"
           hint="Operation IDs to import, even if they are deprecated or may have side effects."
           value={draft.operations}
           change={(operations) => change({ operations })}
         />
-        <LinesField
+        <TextAreaField
           label="Exclude"
           name="exclude"
           hint="Tags, paths or operation IDs to skip."
@@ -118,12 +122,12 @@ function OpenApi(props: OptionsProps): JSX.Element {
       </details>
       <fieldset class="check-group">
         <legend>Mark as degraded on</legend>
-        <CheckField
+        <CheckboxField
           label="Invalid field format, such as a malformed date"
           value={draft.checksFormats}
           change={(checksFormats) => change({ checksFormats })}
         />
-        <CheckField
+        <CheckboxField
           label="Unexpected content type"
           value={draft.checksContentType}
           change={(checksContentType) => change({ checksContentType })}
@@ -134,7 +138,7 @@ function OpenApi(props: OptionsProps): JSX.Element {
   );
 }
 
-function Postman(props: OptionsProps): JSX.Element {
+function PostmanOptions(props: OptionsProps): JSX.Element {
   const { draft, change, problems } = props;
   return (
     <>
@@ -161,15 +165,15 @@ function Postman(props: OptionsProps): JSX.Element {
           change={(prefix) => change({ prefix })}
         />
       </div>
-      <Values noun="Variable" {...props} />
-      <LinesField
+      <NameValueFields itemLabel="Variable" {...props} />
+      <TextAreaField
         label="Exclude"
         name="exclude"
         hint="One folder or request name per line."
         value={draft.exclude}
         change={(exclude) => change({ exclude })}
       />
-      <CheckField
+      <CheckboxField
         label="Allow all writes, including payments and deletions (they will run on every check)"
         value={draft.hasAllMethods}
         change={(hasAllMethods) => change({ hasAllMethods })}
@@ -178,8 +182,8 @@ function Postman(props: OptionsProps): JSX.Element {
   );
 }
 
-const Urls = ({ draft, change }: OptionsProps): JSX.Element => (
-  <LinesField
+const UrlListOptions = ({ draft, change }: OptionsProps): JSX.Element => (
+  <TextAreaField
     label="Or paste URLs"
     name="urls"
     rows={8}

@@ -1,4 +1,4 @@
-// What an import would change, and the choice of what to store.
+// Previews an import and lets the user select which resources to save.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { askNow } from "../api/board";
@@ -11,18 +11,19 @@ import { assignTeam } from "../auth/teams";
 import { plural } from "../time";
 import { Form } from "../parts/form";
 import { ImportReport } from "./report";
-import { CheckField } from "../parts/inputs";
+import { CheckboxField } from "../parts/inputs";
 import { Card, Nothing } from "../parts/page";
 import { did } from "../parts/undo";
 
-const MAX_REFUSALS_SHOWN = 5;
+const MAX_ERRORS_SHOWN = 5;
 
-const rules = ({ errors }: CameOf): string =>
+const formatErrors = ({ errors }: CameOf): string =>
   errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join("; ");
 
-function Effect({ item }: { item: CameOf }): JSX.Element {
-  if (item.action === "refused") return <span class="grow rule">{rules(item)}</span>;
+function PlannedAction({ item }: { item: CameOf }): JSX.Element {
+  if (item.action === "refused") return <span class="grow rule">{formatErrors(item)}</span>;
   if (item.action === "created") return <small class="grow">new</small>;
+
   return (
     <span class="grow hint caution">
       Already exists. Select to overwrite:{" "}
@@ -31,13 +32,12 @@ function Effect({ item }: { item: CameOf }): JSX.Element {
   );
 }
 
-export function ImportPreview({
-  source,
-  result,
-}: {
+interface ImportPreviewProps {
   source: string;
   result: ImportResult;
-}): JSX.Element {
+}
+
+export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Element {
   const apply = (resources: ImportResult["resources"], dry_run: boolean): Promise<Came> =>
     answer(
       api.POST("/apply", {
@@ -49,34 +49,42 @@ export function ImportPreview({
         },
       }),
     );
+
   const { data: plan, error } = useRead(source, () => apply(result.resources, true));
-  const [choices, setChoices] = useState(new Map<CameOf, boolean>());
-  if (!plan)
+  const [selectionOverrides, setSelectionOverrides] = useState(new Map<CameOf, boolean>());
+  if (!plan) {
     return (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     );
-  const isChosen = (item: CameOf): boolean => choices.get(item) ?? item.action === "created";
-  const chosen = new Set(plan.items.filter(isChosen).map(({ index }) => index));
-  const send = async (): Promise<void> => {
+  }
+
+  const isSelected = (item: CameOf): boolean =>
+    selectionOverrides.get(item) ?? item.action === "created";
+
+  const selectedIndexes = new Set(plan.items.filter(isSelected).map(({ index }) => index));
+
+  const handleSubmit = async (): Promise<void> => {
     const { applied, items } = await apply(
-      result.resources.filter((_, index) => chosen.has(index)),
+      result.resources.filter((_, index) => selectedIndexes.has(index)),
       false,
     );
-    const refusals = items
-      .filter(({ action }) => action === "refused")
-      .slice(0, MAX_REFUSALS_SHOWN);
-    if (!applied)
+    const rejected = items.filter(({ action }) => action === "refused").slice(0, MAX_ERRORS_SHOWN);
+    if (!applied) {
       throw new Error(
-        `Nothing was imported. ${refusals.map((item) => `${item.name}: ${rules(item)}.`).join(" ")}`,
+        `Nothing was imported. ${rejected.map((item) => `${item.name}: ${formatErrors(item)}.`).join(" ")}`,
       );
+    }
+
     did(`${plural(items.length, "resource")} imported.`);
     askNow();
     go("/");
   };
+
   const isPaused = ({ index }: CameOf): boolean =>
     typeof index === "number" && result.resources[index]?.enabled === false;
+
   return (
     <>
       <ImportReport report={result.report} />
@@ -97,10 +105,12 @@ export function ImportPreview({
                 {item.action === "refused" ? (
                   item.name
                 ) : (
-                  <CheckField
+                  <CheckboxField
                     label={item.name}
-                    value={isChosen(item)}
-                    change={(isOn) => setChoices(new Map(choices).set(item, isOn))}
+                    value={isSelected(item)}
+                    change={(isChecked) =>
+                      setSelectionOverrides(new Map(selectionOverrides).set(item, isChecked))
+                    }
                   />
                 )}{" "}
                 <small>
@@ -108,12 +118,16 @@ export function ImportPreview({
                   {isPaused(item) && <b>, paused</b>}
                 </small>
               </span>
-              <Effect item={item} />
+              <PlannedAction item={item} />
             </li>
           ))}
         </ul>
-        {chosen.size > 0 ? (
-          <Form send={send} submit={`Import ${plural(chosen.size, "resource")}`} shown={[]}>
+        {selectedIndexes.size > 0 ? (
+          <Form
+            send={handleSubmit}
+            submit={`Import ${plural(selectedIndexes.size, "resource")}`}
+            shown={[]}
+          >
             {() => null}
           </Form>
         ) : (

@@ -1,11 +1,13 @@
-// The import report, grouped by cause, and the form fields for the values and permissions that it asks for.
+// The import report, grouped by cause, and the form fields for the values and permissions that it
+// asks for.
 import type { JSX } from "preact";
 import type { ImportCause, ImportEffect } from "../api/types";
 import type { ImportDraft } from "./request";
-import { CheckField, TextField } from "../parts/inputs";
+import { CheckboxField, TextField } from "../parts/inputs";
 import { Card } from "../parts/page";
 
 const MAX_ENTRIES_SHOWN = 3;
+
 const SECTIONS: { effect: ImportEffect; title: string }[] = [
   { effect: "allowed_write", title: "Writes sent on every check" },
   { effect: "paused", title: "Paused, not fully converted" },
@@ -13,21 +15,21 @@ const SECTIONS: { effect: ImportEffect; title: string }[] = [
   { effect: "omitted", title: "Not imported" },
 ];
 
-const describe = ({ cause, detail }: ImportCause): string =>
+const describeCause = ({ cause, detail }: ImportCause): string =>
   detail ? `${cause} (${detail})` : cause;
 
-function abridge(entries: string[]): string {
-  const shown = entries.slice(0, MAX_ENTRIES_SHOWN).join(", ");
+function abbreviateList(entries: string[]): string {
+  const visibleEntries = entries.slice(0, MAX_ENTRIES_SHOWN).join(", ");
   return entries.length > MAX_ENTRIES_SHOWN
-    ? `${shown} and ${entries.length - MAX_ENTRIES_SHOWN} more`
-    : shown;
+    ? `${visibleEntries} and ${entries.length - MAX_ENTRIES_SHOWN} more`
+    : visibleEntries;
 }
 
-function Cause({ item }: { item: ImportCause }): JSX.Element {
+function CauseItem({ item }: { item: ImportCause }): JSX.Element {
   const text =
     item.effect === "allowed_write"
-      ? describe(item)
-      : `${abridge(item.entries)}: ${describe(item)}`;
+      ? describeCause(item)
+      : `${abbreviateList(item.entries)}: ${describeCause(item)}`;
   return (
     <li class="message">
       {item.entries.length > MAX_ENTRIES_SHOWN ? (
@@ -42,8 +44,14 @@ function Cause({ item }: { item: ImportCause }): JSX.Element {
   );
 }
 
-function Section({ title, items }: { title: string; items: ImportCause[] }): JSX.Element | null {
+interface ReportSectionProps {
+  title: string;
+  items: ImportCause[];
+}
+
+function ReportSection({ title, items }: ReportSectionProps): JSX.Element | null {
   if (items.length === 0) return null;
+
   return (
     <Card
       title={title}
@@ -55,7 +63,7 @@ function Section({ title, items }: { title: string; items: ImportCause[] }): JSX
     >
       <ul>
         {items.map((item) => (
-          <Cause key={item.cause} item={item} />
+          <CauseItem key={item.cause} item={item} />
         ))}
       </ul>
     </Card>
@@ -65,7 +73,11 @@ function Section({ title, items }: { title: string; items: ImportCause[] }): JSX
 export const ImportReport = ({ report }: { report: ImportCause[] }): JSX.Element => (
   <>
     {SECTIONS.map(({ effect, title }) => (
-      <Section key={effect} title={title} items={report.filter((item) => item.effect === effect)} />
+      <ReportSection
+        key={effect}
+        title={title}
+        items={report.filter((item) => item.effect === effect)}
+      />
     ))}
   </>
 );
@@ -73,7 +85,7 @@ export const ImportReport = ({ report }: { report: ImportCause[] }): JSX.Element
 interface PromptProps {
   report: ImportCause[];
   draft: ImportDraft;
-  change: (part: Partial<ImportDraft>) => void;
+  change: (changes: Partial<ImportDraft>) => void;
 }
 
 export function MissingValues({ report, draft, change }: PromptProps): JSX.Element | null {
@@ -84,6 +96,7 @@ export function MissingValues({ report, draft, change }: PromptProps): JSX.Eleme
   );
   const names = [...new Set([...missing.keys(), ...draft.requestedValues.keys()])].sort();
   if (names.length === 0) return null;
+
   return (
     <>
       {missing.size > 0 && (
@@ -97,7 +110,7 @@ export function MissingValues({ report, draft, change }: PromptProps): JSX.Eleme
             key={name}
             label={name}
             name="values"
-            hint={abridge(missing.get(name) ?? [])}
+            hint={abbreviateList(missing.get(name) ?? [])}
             value={draft.requestedValues.get(name) ?? ""}
             change={(value) =>
               change({ requestedValues: new Map(draft.requestedValues).set(name, value) })
@@ -114,17 +127,23 @@ export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Eleme
     ({ effect }) => effect === "blocked_write" || effect === "allowed_write",
   );
   if (writes.length === 0 || draft.hasAllMethods) return null;
+
   const names = new Set(writes.map(({ cause }) => cause));
+
   const label = (write: ImportCause): string => {
-    const reads = write.entries.filter((entry) => !names.has(entry));
-    return reads.length > 0 ? `${describe(write)}, needed by ${abridge(reads)}` : describe(write);
+    const dependents = write.entries.filter((entry) => !names.has(entry));
+    return dependents.length > 0
+      ? `${describeCause(write)}, needed by ${abbreviateList(dependents)}`
+      : describeCause(write);
   };
-  const toggle = (name: string, isOn: boolean): void =>
+
+  const toggle = (name: string, isChecked: boolean): void =>
     change({
-      allowedWrites: isOn
+      allowedWrites: isChecked
         ? [...draft.allowedWrites, name]
         : draft.allowedWrites.filter((other) => other !== name),
     });
+
   return (
     <fieldset class="check-group">
       <legend>Allowed writes</legend>
@@ -133,11 +152,11 @@ export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Eleme
         to send on every check, then click Preview.
       </p>
       {writes.map((write) => (
-        <CheckField
+        <CheckboxField
           key={write.cause}
           label={label(write)}
           value={draft.allowedWrites.includes(write.cause)}
-          change={(isOn) => toggle(write.cause, isOn)}
+          change={(isChecked) => toggle(write.cause, isChecked)}
         />
       ))}
     </fieldset>

@@ -1,10 +1,10 @@
-// What the import page collects, and the request that it makes of it.
+// The import form's state, and its conversion into an API request.
 import type { ImportFile, ImportFormat, ImportRequest } from "../api/types";
 
-const MAX_MIB = 24;
+const MAX_UPLOAD_MIB = 24;
 
-/** What belongs to one format. Lists are texts with an entry in each line. */
-export const NO_OPTIONS = {
+/** Format-specific options. Lists such as `tags` are strings with one entry per line. */
+export const DEFAULT_IMPORT_OPTIONS = {
   urls: "",
   environments: [] as File[],
   baseUrl: "",
@@ -19,59 +19,67 @@ export const NO_OPTIONS = {
   checksContentType: true,
   hasAllMethods: false,
   allowedWrites: [] as string[],
-  /** The values that a preview asked for, by name. Empty values aren't sent. */
+  /** Values entered for parameters that the preview reported as missing, keyed by name. */
   requestedValues: new Map<string, string>(),
 };
 
-export type ImportDraft = typeof NO_OPTIONS & {
+export type ImportDraft = typeof DEFAULT_IMPORT_OPTIONS & {
   format: ImportFormat;
   files: File[];
   variables: Record<string, string>;
 };
 
-const lines = (text: string): string[] =>
+const splitLines = (text: string): string[] =>
   text
     .split("\n")
     .map((line) => line.trim())
     .filter(Boolean);
 
-export function optionsOf(draft: ImportDraft): Partial<ImportRequest> {
+export function toRequestOptions(draft: ImportDraft): Partial<ImportRequest> {
   const requested = [...draft.requestedValues].filter(([, value]) => value);
   const added = draft.values
     .filter(({ name, value }) => name || value)
     .map(({ name, value }) => [name.trim(), value] as const);
-  const shared = {
+  const commonOptions = {
     prefix: draft.prefix.trim() || null,
     values: Object.fromEntries([...requested, ...added]),
-    exclude: lines(draft.exclude),
+    exclude: splitLines(draft.exclude),
   };
-  if (draft.format === "postman")
-    return { ...shared, all_methods: draft.hasAllMethods, allow_writes: draft.allowedWrites };
+  if (draft.format === "postman") {
+    return {
+      ...commonOptions,
+      all_methods: draft.hasAllMethods,
+      allow_writes: draft.allowedWrites,
+    };
+  }
   if (draft.format !== "openapi") return {};
+
   return {
-    ...shared,
+    ...commonOptions,
     base_url: draft.baseUrl.trim() || null,
-    tags: lines(draft.tags),
-    paths: lines(draft.paths),
-    operations: lines(draft.operations),
+    tags: splitLines(draft.tags),
+    paths: splitLines(draft.paths),
+    operations: splitLines(draft.operations),
     credentials: draft.credentials.trim() || null,
     no_formats: !draft.checksFormats,
     no_content_type: !draft.checksContentType,
   };
 }
 
-export function filesOf({ format, files, environments, urls }: ImportDraft): File[] {
-  const all = urls.trim() ? [new File([urls], "pasted.txt")] : [...files, ...environments];
-  if (all.length === environments.length)
+export function filesToUpload({ format, files, environments, urls }: ImportDraft): File[] {
+  const uploads = urls.trim() ? [new File([urls], "pasted.txt")] : [...files, ...environments];
+  if (uploads.length === environments.length) {
     throw new Error(format === "urls" ? "Choose a file, or paste URLs." : "Choose a file.");
-  if (all.reduce((sum, file) => sum + file.size, 0) >= MAX_MIB * 2 ** 20)
+  }
+  if (uploads.reduce((sum, file) => sum + file.size, 0) >= MAX_UPLOAD_MIB * 2 ** 20) {
     throw new Error(
-      `Uploads must be smaller than ${MAX_MIB} MiB. Use "hyperverge import" for larger files.`,
+      `Uploads must be smaller than ${MAX_UPLOAD_MIB} MiB. Use "hyperverge import" for larger files.`,
     );
-  return all;
+  }
+  return uploads;
 }
 
-const encode = (file: File): Promise<ImportFile> =>
+const encodeFile = (file: File): Promise<ImportFile> =>
   new Promise((resolve, reject) => {
     const reader = new FileReader();
     reader.onload = () =>
@@ -80,9 +88,9 @@ const encode = (file: File): Promise<ImportFile> =>
     reader.readAsDataURL(file);
   });
 
-export const requestOf = async (draft: ImportDraft): Promise<ImportRequest> => ({
+export const buildImportRequest = async (draft: ImportDraft): Promise<ImportRequest> => ({
   format: draft.format,
-  files: await Promise.all(filesOf(draft).map(encode)),
+  files: await Promise.all(filesToUpload(draft).map(encodeFile)),
   variables: draft.variables,
-  ...optionsOf(draft),
+  ...toRequestOptions(draft),
 });

@@ -1,27 +1,34 @@
-// The evidence of an incident: a failed check with its answer, beside a successful one.
+// Compares one of an incident's failed checks with a successful check.
 import type { JSX } from "preact";
 import { useLoad } from "../api/load";
 import type { CheckResult } from "../api/types";
-import { CheckFacts } from "../monitors/check-details";
+import { CheckDetails } from "../monitors/check-details";
 import { Glyph, outcomeState } from "../parts/glyph";
 import { Card } from "../parts/page";
 import { PhaseBar, PhaseLegend, total } from "../parts/phases";
 
-export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.Element | null {
+interface IncidentEvidenceProps {
+  id: string;
+  isResolved: boolean;
+}
+
+export function IncidentEvidence({ id, isResolved }: IncidentEvidenceProps): JSX.Element | null {
   const { failed, healthy } =
-    useLoad("/incidents/{id}/evidence", { path: { id } }, isOver ? 0 : 10).data ?? {};
+    useLoad("/incidents/{id}/evidence", { path: { id } }, isResolved ? 0 : 10).data ?? {};
   if (!failed) return null;
+
   const scale = Math.max(total(failed.phases), healthy ? total(healthy.phases) : 0);
+
   return (
     <Card title="Response" class="evidence" aside={<PhaseLegend />}>
       <div class="two">
-        <Side
+        <CheckPanel
           title={`${failed.outcome === "fail" ? "Failed" : "Degraded"} in ${failed.region}`}
           check={failed}
           scale={scale}
         />
         {healthy ? (
-          <Side
+          <CheckPanel
             title={`${healthy.due_at < failed.due_at ? "Earlier successful check" : "Successful check"} in ${healthy.region}`}
             check={healthy}
             scale={scale}
@@ -34,20 +41,18 @@ export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.E
   );
 }
 
-const Side = ({
-  title,
-  check,
-  scale,
-}: {
+interface CheckPanelProps {
   title: string;
   check: CheckResult;
   scale: number;
-}): JSX.Element => (
+}
+
+const CheckPanel = ({ title, check, scale }: CheckPanelProps): JSX.Element => (
   <div class="told sunken">
     <h3>
       <Glyph state={outcomeState(check.outcome)} /> {title}
     </h3>
     <PhaseBar phases={check.phases} scale={scale} />
-    <CheckFacts check={check} />
+    <CheckDetails check={check} />
   </div>
 );

@@ -6,16 +6,18 @@ import { TeamFilter } from "../parts/team-filter";
 import { href, narrow, query } from "../routes";
 import { FILTER_NAMES } from "./query";
 
-const DATES = [
+const DATE_FILTERS = [
   ["from", "From"],
   ["to", "To"],
 ] as const;
-const STATES = [
+
+const STATE_OPTIONS = [
   ["", "All"],
   ["unresolved", "Open"],
   ["resolved", "Resolved"],
 ] as const;
-const SUBJECTS = [
+
+const SUBJECT_OPTIONS = [
   ["", "All types"],
   ["monitor", "Monitors"],
   ["agent", "Agents"],
@@ -47,7 +49,7 @@ export const IncidentFilters = (): JSX.Element => (
     <Tabs
       label="Status"
       value={filterValue("state")}
-      options={STATES}
+      options={STATE_OPTIONS}
       choose={(state) => setFilter("state", state)}
     />
     <select
@@ -55,14 +57,14 @@ export const IncidentFilters = (): JSX.Element => (
       value={filterValue("subject")}
       onChange={(event) => setFilter("subject", event.currentTarget.value)}
     >
-      {SUBJECTS.map(([subject, label]) => (
+      {SUBJECT_OPTIONS.map(([subject, label]) => (
         <option key={subject} value={subject}>
           {label}
         </option>
       ))}
     </select>
     <div class="date-range">
-      {DATES.map(([name, label]) => (
+      {DATE_FILTERS.map(([name, label]) => (
         <label key={name}>
           {label}{" "}
           <input
@@ -83,23 +85,29 @@ export const IncidentFilters = (): JSX.Element => (
   </div>
 );
 
-/** Applies the filter on Enter or blur, because a partly typed label would search the whole history and match nothing. */
+/**
+ * Applies the filter on Enter or blur, because a partly typed label would search the whole history
+ * and match nothing.
+ */
 function LabelFilter({ value }: { value: string }): JSX.Element {
   const [draft, setDraft] = useState(value);
   useLayoutEffect(() => setDraft(value), [value]);
-  const apply = (text: string): void => setFilter("label", text.trim());
-  const edit = (text: string): void => {
+
+  const applyFilter = (text: string): void => setFilter("label", text.trim());
+
+  const handleInput = (text: string): void => {
     setDraft(text);
-    if (!text) apply(text);
+    if (!text) applyFilter(text);
   };
+
   return (
     <input
       type="search"
       aria-label="Filter by label"
       placeholder="Label, e.g. team:shop"
       value={draft}
-      onInput={(event) => edit(event.currentTarget.value)}
-      onChange={(event) => apply(event.currentTarget.value)}
+      onInput={(event) => handleInput(event.currentTarget.value)}
+      onChange={(event) => applyFilter(event.currentTarget.value)}
     />
   );
 }

@@ -1,4 +1,4 @@
-// Why a flapping incident stays open, until when, and the way to end that wait.
+// Explains why a flapping incident is still open, and lets the user resolve it early.
 import { Activity } from "lucide-preact";
 import type { JSX } from "preact";
 import { api, byId, now } from "../api/client";
@@ -7,27 +7,29 @@ import { Action } from "../parts/form";
 import { duration, milliseconds, span, stamp } from "../time";
 import "./on-call.css";
 
-const ALONE = "A recovery notification will be sent.";
-const IN_GROUP = "Other incidents in the group stay open, and may delay the recovery notification.";
+const RECOVERY_NOTICE = "A recovery notification will be sent.";
 
-export function Flapping({
-  incident,
-  flapping,
-  reload,
-}: {
+const GROUP_RECOVERY_NOTICE =
+  "Other incidents in the group stay open, and may delay the recovery notification.";
+
+interface FlappingNoticeProps {
   incident: Incident;
   flapping: IncidentFlapping;
   reload: () => void;
-}): JSX.Element {
+}
+
+export function FlappingNotice({ incident, flapping, reload }: FlappingNoticeProps): JSX.Element {
   const { changes, within, settle, resolves_at } = flapping;
-  const [whole, left] = [milliseconds(settle), Date.parse(resolves_at ?? "") - now()];
+  const settleMs = milliseconds(settle);
+  const remainingMs = Date.parse(resolves_at ?? "") - now();
+
   return (
     <section class="card flapping" aria-label="Flapping">
       <Activity aria-hidden="true" />
       <div class="grow">
         <h2>
           {resolves_at
-            ? `Recovered. Resolves automatically in ${span(left)} (at ${stamp(resolves_at, now())}) if the monitor stays up`
+            ? `Recovered. Resolves automatically in ${span(remainingMs)} (at ${stamp(resolves_at, now())}) if the monitor stays up`
             : "This monitor is flapping and is currently failing"}
         </h2>
         <p>
@@ -35,7 +37,11 @@ export function Flapping({
           The incident stays open until the monitor has been up for {duration(settle)}.
         </p>
         {resolves_at && (
-          <progress aria-label="Time since recovery" max={whole} value={whole - left} />
+          <progress
+            aria-label="Time since recovery"
+            max={settleMs}
+            value={settleMs - remainingMs}
+          />
         )}
       </div>
       {resolves_at && (
@@ -43,7 +49,7 @@ export function Flapping({
           needs="editor"
           team={incident.team}
           harmless
-          sure={`Resolve this incident now? ${incident.group ? IN_GROUP : ALONE} If the monitor fails again, a new incident will open.`}
+          sure={`Resolve this incident now? ${incident.group ? GROUP_RECOVERY_NOTICE : RECOVERY_NOTICE} If the monitor fails again, a new incident will open.`}
           act={() => api.POST("/incidents/{id}/resolve", byId(incident.id)).finally(reload)}
         >
           Resolve now

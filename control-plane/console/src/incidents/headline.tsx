@@ -1,10 +1,16 @@
-// What is wrong, since when, and where to read more.
+// The summary at the top of an incident's page, with its duration and related links.
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Incident } from "../api/types";
-import { acknowledger, failingRegions, groupTitle, incidentState, sharedCause } from "./summary";
+import {
+  acknowledgerName,
+  failingRegions,
+  groupTitle,
+  incidentState,
+  sharedCause,
+} from "./summary";
 import { RegionLink } from "./region-link";
 import { href } from "../routes";
 import { full, lasted } from "../time";
@@ -13,13 +19,15 @@ import "./headline.css";
 
 function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
   const { kind, id, name } = incident.subject;
-  if (kind === "latency")
+  if (kind === "latency") {
     return (
       <li>
         <RegionLink incident={incident} />
       </li>
     );
-  const places: Record<string, [string, string]> = {
+  }
+
+  const linksByKind: Record<string, [string, string]> = {
     monitor: ["View monitor", `/monitors/${id}`],
     objective: ["View SLO", `/objectives?text=${encodeURIComponent(name)}`],
     secret: ["View secrets", `/secrets?text=${encodeURIComponent(`${name}:`)}`],
@@ -27,16 +35,21 @@ function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
     agent: ["View agents", "/regions?view=agents"],
     channel: ["View channel", `/notifications#${id}`],
   };
-  const [text, address] = places[kind] ?? [];
-  return address ? (
+
+  const [text, path] = linksByKind[kind] ?? [];
+
+  return path ? (
     <li>
-      <a href={href(address)}>{text}</a>
+      <a href={href(path)}>{text}</a>
     </li>
   ) : null;
 }
 
-/** A target is only a link if a browser can open it, which excludes placeholders and redacted secrets. */
-function Target({ target }: { target: string }): JSX.Element {
+/**
+ * A target is only a link if a browser can open it, which excludes placeholders and redacted
+ * secrets.
+ */
+function MonitorTarget({ target }: { target: string }): JSX.Element {
   const isLink = /^https?:\/\//i.test(target) && !/\{\{|__redacted__|\*\*\*/.test(target);
   return (
     <li>
@@ -52,12 +65,13 @@ function Target({ target }: { target: string }): JSX.Element {
 }
 
 /** The monitor's target and runbook. A deleted monitor has neither. */
-function MonitorFacts({ id }: { id: string }): JSX.Element {
+function MonitorLinks({ id }: { id: string }): JSX.Element {
   const monitor = useLoad("/monitors/{id}", { path: { id } }).data;
   const target = monitor?.target ?? live.value?.items.get(id)?.target;
+
   return (
     <>
-      {target && <Target target={target} />}
+      {target && <MonitorTarget target={target} />}
       {monitor?.runbook && (
         <li>
           <a href={monitor.runbook} target="_blank" rel="noreferrer noopener">
@@ -69,16 +83,19 @@ function MonitorFacts({ id }: { id: string }): JSX.Element {
   );
 }
 
-interface HeadlineProps {
+interface IncidentHeadlineProps {
   incident: Incident;
-  /** The incident that the notifications of its group name. */
-  lead?: { id: string; name: string };
+  /** The primary incident of this incident's group. */
+  primaryIncident?: { id: string; name: string };
 }
 
-export function Headline({ incident, lead }: HeadlineProps): JSX.Element {
+export function IncidentHeadline({
+  incident,
+  primaryIncident,
+}: IncidentHeadlineProps): JSX.Element {
   const { subject, resolved_at } = incident;
   const group = sharedCause(incident);
-  const isPrimary = lead?.id === incident.id;
+  const isPrimary = primaryIncident?.id === incident.id;
   const regions = resolved_at
     ? []
     : failingRegions(incident).filter(
@@ -86,17 +103,18 @@ export function Headline({ incident, lead }: HeadlineProps): JSX.Element {
       );
   const isMonitor = subject.kind === "monitor";
   const isDeleted = isMonitor && live.value?.items.has(subject.id) === false;
+
   return (
     <div class={`headline ${incidentState(incident)}`}>
       <div class="grow">
         <p>{incident.summary.replace(/\.$/, "")}.</p>
         <ul class="facts">
-          {isMonitor && live.value && !isDeleted && <MonitorFacts id={subject.id} />}
+          {isMonitor && live.value && !isDeleted && <MonitorLinks id={subject.id} />}
           {regions.length > 0 && <li>Failing in {abbreviateNames(regions)}</li>}
           <li>Started {full(incident.started_at)}</li>
           {resolved_at && <li>Ended {full(incident.recovered_at ?? resolved_at)}</li>}
           {resolved_at && incident.acknowledged_by && (
-            <li>Acknowledged by {acknowledger(incident)}</li>
+            <li>Acknowledged by {acknowledgerName(incident)}</li>
           )}
           {isDeleted ? <li>This monitor has been deleted</li> : <SubjectLink incident={incident} />}
           {group && (
@@ -106,17 +124,23 @@ export function Headline({ incident, lead }: HeadlineProps): JSX.Element {
               </a>
             </li>
           )}
-          {group?.state === "open" && lead && !isPrimary && (
+          {group?.state === "open" && primaryIncident && !isPrimary && (
             <li>
-              <a href={href(`/incidents/${lead.id}`)}>Acknowledge or silence the whole group</a>
+              <a href={href(`/incidents/${primaryIncident.id}`)}>
+                Acknowledge or silence the whole group
+              </a>
             </li>
           )}
         </ul>
       </div>
       <p class="lasted">
-        <b class="number">{lasted(incident, now())}</b>{" "}
-        {resolved_at ? (incident.recovered_at ? "to recovery" : "in total") : "so far"}
+        <b class="number">{lasted(incident, now())}</b> {durationCaption(incident)}
       </p>
     </div>
   );
+}
+
+function durationCaption({ resolved_at, recovered_at }: Incident): string {
+  if (!resolved_at) return "so far";
+  return recovered_at ? "to recovery" : "in total";
 }

@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { useLoad } from "../api/load";
-import { TroubleLine } from "../dashboard/status-banners";
-import { incidentTrouble } from "../dashboard/problems";
+import { ProblemBanner } from "../dashboard/status-banners";
+import { incidentProblem } from "../dashboard/problems";
 
 const REFRESH_SECONDS = 5;
 
@@ -16,9 +16,9 @@ export function MonitorIncidentBanner({ id }: { id: string }): JSX.Element | nul
   return (
     <ul class="situation open-incidents" aria-label="Open incidents">
       {incidents.map((incident) => (
-        <TroubleLine
+        <ProblemBanner
           key={incident.id}
-          {...incidentTrouble(incident, live.value?.items.get(id))}
+          {...incidentProblem(incident, live.value?.items.get(id))}
           action="View incident"
         />
       ))}

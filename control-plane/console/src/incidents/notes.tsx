@@ -1,4 +1,4 @@
-// What people write about an incident.
+// Lists the notes on an incident, and lets editors add one.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
@@ -10,14 +10,16 @@ import { Time } from "../parts/time";
 import type { Team } from "../auth/teams";
 import "./timeline.css";
 
-export function Notes({ id, team }: { id: string; team: Team }): JSX.Element {
+export function IncidentNotes({ id, team }: { id: string; team: Team }): JSX.Element {
   const { data, reload } = useLoad("/incidents/{id}/comments", { path: { id } }, 10);
   const [text, setText] = useState("");
-  const add = async (): Promise<void> => {
+
+  const addNote = async (): Promise<void> => {
     await api.POST("/incidents/{id}/comments", { ...byId(id), body: { text } });
     setText("");
     reload();
   };
+
   return (
     <Card title="Notes" aside={<small>Notes are included in the post-mortem.</small>}>
       <ul class="notes">
@@ -38,7 +40,7 @@ export function Notes({ id, team }: { id: string; team: Team }): JSX.Element {
             value={text}
             onInput={(event) => setText(event.currentTarget.value)}
           />
-          <Action act={add} disabled={text.trim() === ""}>
+          <Action act={addNote} disabled={text.trim() === ""}>
             Add
           </Action>
         </div>

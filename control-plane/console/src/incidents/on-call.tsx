@@ -1,16 +1,16 @@
-// What somebody on call does about an incident, and what follows if nobody does.
+// Controls to acknowledge or silence an incident, and its next escalation.
 import { BellOff, BellRing, type LucideIcon, UserCheck } from "lucide-preact";
 import type { ComponentChildren, JSX } from "preact";
 import { answer, api, byId, now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
-import { may, mayCreate, mayEdit, me } from "../api/me";
+import { hasRole, mayCreate, mayEdit, me } from "../api/me";
 import { silenceIncident } from "../api/silence";
 import { mayEditSuppression } from "../api/suppression-access";
 import type { FollowUp, Hold, Incident, IncidentFollowUps } from "../api/types";
 import { unsilenceIncident } from "../api/unsilence";
-import { sentence } from "../errors";
-import { acknowledger } from "./summary";
-import { ask } from "../parts/confirm-dialog";
+import { formatError } from "../errors";
+import { acknowledgerName } from "./summary";
+import { confirmAction } from "../parts/confirm-dialog";
 import { Action } from "../parts/form";
 import { href } from "../routes";
 import { type Team, isTeamEditor } from "../auth/teams";
@@ -20,29 +20,26 @@ import "./on-call.css";
 
 const SILENCE_HOURS = [1, 4, 12, 24];
 
-interface Props {
+interface IncidentActionProps {
   incident: Incident;
-  /** Whether its buttons act on a group that it leads. */
+  /** Whether the actions apply to the incident's whole group. */
   isGroup?: boolean;
-  /** What its buttons cover in that group. Absent until the forecast has loaded. */
-  coverage?: string | undefined;
-  /** A team of the signed-in user that its buttons would act for. */
+  /** Describes the incidents that a group action affects. Undefined while loading. */
+  scopeDescription?: string | undefined;
+  /** The team used to check the user's permission for the actions. */
   team?: Team;
   reload: () => void;
 }
 
-const Tile = ({
-  icon: Icon,
-  title,
-  isOn,
-  children,
-}: {
+interface ActionCardProps {
   icon: LucideIcon;
   title: string;
-  isOn?: boolean;
+  isActive?: boolean;
   children: ComponentChildren;
-}): JSX.Element => (
-  <section class={isOn ? "card on" : "card"} aria-label={title}>
+}
+
+const ActionCard = ({ icon: Icon, title, isActive, children }: ActionCardProps): JSX.Element => (
+  <section class={isActive ? "card on" : "card"} aria-label={title}>
     <h2>
       <Icon aria-hidden="true" /> {title}
     </h2>
@@ -54,7 +51,7 @@ const groupScope = (): string =>
   isTeamEditor(me.value) ? "your teams' incidents in this group" : "the whole group";
 
 /** Lists the monitors and channels that an action on a group's primary incident covers. */
-function describeCoverage(
+function describeActionScope(
   { unacknowledged, acknowledged, subjects = [], alerted_channels = [] }: IncidentFollowUps,
   maxNames?: number,
 ): string {
@@ -64,60 +61,73 @@ function describeCoverage(
   return `Applies to ${plural(count, "open incident")}: ${abbreviateNames(subjects, count, maxNames)}.${channels}`;
 }
 
-/** Asks for confirmation if an action covers several incidents. The forecast is loaded again, because the group may have grown. */
-async function confirmCoverage(
+/**
+ * Asks for confirmation if an action affects several incidents. Reloads the group first, because it
+ * may have grown.
+ */
+async function confirmGroupAction(
   incident: Incident,
   action: "Acknowledge" | "Silence",
 ): Promise<boolean> {
   if (!incident.group) return true;
+
   const followUps = await answer(api.GET("/incidents/{id}/follow-ups", byId(incident.id)));
+
   return (
     followUps.unacknowledged + followUps.acknowledged < 2 ||
-    ask(`${action} ${groupScope()}? ${describeCoverage(followUps, Infinity)}`, {
-      confirm: `${action} all`,
+    confirmAction(`${action} ${groupScope()}? ${describeActionScope(followUps, Infinity)}`, {
+      confirmLabel: `${action} all`,
     })
   );
 }
 
-/** The lead of a group stands for its members, also after its own end. */
-export function OnCall({
+/**
+ * A group's primary incident keeps these controls until every incident in the group is resolved.
+ */
+export function OnCallPanel({
   incident,
-  next: { data, error },
+  followUps: { data, error },
   reload,
-}: Props & { next: Loaded<IncidentFollowUps> }): JSX.Element | null {
-  // The buttons must not wait for the forecast.
+}: IncidentActionProps & { followUps: Loaded<IncidentFollowUps> }): JSX.Element | null {
+  // Use the incident's own state while loading, so that the buttons appear immediately.
   const { unacknowledged, acknowledged } = data ?? {
     unacknowledged: Number(incident.state === "open"),
     acknowledged: Number(incident.state === "acknowledged"),
   };
   if (unacknowledged + acknowledged === 0) return null;
+
   const isGroup = unacknowledged + acknowledged > 1 || incident.state === "resolved";
-  const shared = {
+  const actionProps = {
     incident,
     reload,
     isGroup,
     team: data ? data.own_teams?.[0] : incident.team,
-    coverage: isGroup && data ? describeCoverage(data) : undefined,
+    scopeDescription: isGroup && data ? describeActionScope(data) : undefined,
   };
+
   return (
     <div class="on-call">
-      <Acknowledgement {...shared} open={unacknowledged} done={acknowledged} />
-      <Tile icon={BellOff} title="Silence" isOn={Boolean(data?.suppression)}>
+      <Acknowledgement
+        {...actionProps}
+        unacknowledgedCount={unacknowledged}
+        acknowledgedCount={acknowledged}
+      />
+      <ActionCard icon={BellOff} title="Silence" isActive={Boolean(data?.suppression)}>
         {data?.suppression ? (
-          <Suppressed {...shared} hold={data.suppression} />
+          <ActiveSuppression {...actionProps} suppression={data.suppression} />
         ) : (
-          <Silence {...shared} />
+          <SilenceControls {...actionProps} />
         )}
-      </Tile>
-      <Tile icon={BellRing} title="Next escalation">
+      </ActionCard>
+      <ActionCard icon={BellRing} title="Next escalation">
         {error ? (
           <p class="refusal" role="alert">
-            Could not load the next escalation. {sentence(error)}
+            Could not load the next escalation. {formatError(error)}
           </p>
         ) : (
-          data && <Next incident={incident} next={data} />
+          data && <NextEscalation incident={incident} followUps={data} />
         )}
-      </Tile>
+      </ActionCard>
     </div>
   );
 }
@@ -125,48 +135,50 @@ export function OnCall({
 function Acknowledgement({
   incident,
   isGroup,
-  coverage,
+  scopeDescription,
   team,
-  open,
-  done,
+  unacknowledgedCount,
+  acknowledgedCount,
   reload,
-}: Props & { open: number; done: number }): JSX.Element {
+}: IncidentActionProps & { unacknowledgedCount: number; acknowledgedCount: number }): JSX.Element {
   const { id, acknowledged_at } = incident;
-  const group = isGroup
-    ? `${done} of ${plural(open + done, "open incident")} in this group acknowledged.`
+  const groupSummary = isGroup
+    ? `${acknowledgedCount} of ${plural(unacknowledgedCount + acknowledgedCount, "open incident")} in this group acknowledged.`
     : "";
+
   const acknowledge = async (): Promise<void> => {
-    if (!(await confirmCoverage(incident, "Acknowledge"))) return;
+    if (!(await confirmGroupAction(incident, "Acknowledge"))) return;
     await api.POST("/incidents/{id}/acknowledge", byId(id));
     reload();
   };
+
   return (
-    <Tile icon={UserCheck} title="Acknowledgement" isOn={open === 0}>
+    <ActionCard icon={UserCheck} title="Acknowledgement" isActive={unacknowledgedCount === 0}>
       <p class="statement" role="status">
-        {open > 0
-          ? `${done > 0 ? "Partly" : "Not"} acknowledged`
-          : `Acknowledged${acknowledged_at ? ` by ${acknowledger(incident)}` : ""}`}
+        {unacknowledgedCount > 0
+          ? `${acknowledgedCount > 0 ? "Partly" : "Not"} acknowledged`
+          : `Acknowledged${acknowledged_at ? ` by ${acknowledgerName(incident)}` : ""}`}
       </p>
       <p class="hint">
-        {group ||
+        {groupSummary ||
           (acknowledged_at
             ? `Since ${stamp(acknowledged_at, now())}`
             : "Acknowledge to stop reminders and escalation.")}
       </p>
-      {coverage && <p class="hint">{coverage}</p>}
-      {me.value && !mayEdit(team) && open > 0 && (
+      {scopeDescription && <p class="hint">{scopeDescription}</p>}
+      {me.value && !mayEdit(team) && unacknowledgedCount > 0 && (
         <p class="hint">
           {mayCreate() ? "This incident does not belong to your teams." : "Your role is read-only."}{" "}
           Use the link in the alert to acknowledge, or ask an editor.
         </p>
       )}
       <div class="buttons">
-        {open > 0 && (
+        {unacknowledgedCount > 0 && (
           <Action needs="editor" team={team} by="a" class="button main" act={acknowledge}>
             Acknowledge
           </Action>
         )}
-        {done > 0 && (
+        {acknowledgedCount > 0 && (
           <Action
             needs="editor"
             team={team}
@@ -178,13 +190,14 @@ function Acknowledgement({
           </Action>
         )}
       </div>
-    </Tile>
+    </ActionCard>
   );
 }
 
-function Silence({ incident, isGroup, team, reload }: Props): JSX.Element {
+function SilenceControls({ incident, isGroup, team, reload }: IncidentActionProps): JSX.Element {
   const silence = async (hours: number): Promise<void> => {
-    if (!(await confirmCoverage(incident, "Silence"))) return;
+    if (!(await confirmGroupAction(incident, "Silence"))) return;
+
     await silenceIncident(
       incident.id,
       `${isGroup ? "Incident group" : "Incident"}: ${subjectName(incident.subject)}`,
@@ -192,6 +205,7 @@ function Silence({ incident, isGroup, team, reload }: Props): JSX.Element {
     );
     reload();
   };
+
   return (
     <>
       <p class="statement" role="status">
@@ -201,12 +215,12 @@ function Silence({ incident, isGroup, team, reload }: Props): JSX.Element {
         Mute notifications{isGroup && ` for ${groupScope()}`}. Checks keep running.
       </p>
       <div class="buttons">
-        {SILENCE_HOURS.map((hours, place) => (
+        {SILENCE_HOURS.map((hours, index) => (
           <Action
             key={hours}
             needs="editor"
             team={team}
-            by={place === 0 ? "s" : undefined}
+            by={index === 0 ? "s" : undefined}
             act={() => silence(hours)}
           >
             <span class="unseen">Silence for </span>
@@ -218,39 +232,53 @@ function Silence({ incident, isGroup, team, reload }: Props): JSX.Element {
   );
 }
 
-function Suppressed({ incident, hold, reload }: Props & { hold: Hold }): JSX.Element {
-  const isSilence = hold.kind === "silence";
+function ActiveSuppression({
+  incident,
+  suppression,
+  reload,
+}: IncidentActionProps & { suppression: Hold }): JSX.Element {
+  const isSilence = suppression.kind === "silence";
   const silence = useLoad(
     "/silences/{id}",
-    isSilence && isTeamEditor(me.value) ? { path: { id: hold.id } } : null,
+    isSilence && isTeamEditor(me.value) ? { path: { id: suppression.id } } : null,
   ).data;
-  const mayEnd = silence ? mayEditSuppression(silence, incident) : may("editor");
+  const mayEnd = silence ? mayEditSuppression(silence, incident) : hasRole("editor");
+
   const confirmShared = ({ name }: Hold): Promise<boolean> =>
-    ask(
+    confirmAction(
       `End the silence “${name}”? It also covers other monitors or incidents, and their notifications will resume too.`,
-      { confirm: "End silence" },
+      { confirmLabel: "End silence" },
     );
-  const end = (): Promise<void> => unsilenceIncident(incident, confirmShared).finally(reload);
+
+  const endSilence = (): Promise<void> =>
+    unsilenceIncident(incident, confirmShared).finally(reload);
+
   return (
     <>
       <p class="statement" role="status">
-        {isSilence ? "Silenced" : "In maintenance"} until {stamp(hold.until, now())}
+        {isSilence ? "Silenced" : "In maintenance"} until {stamp(suppression.until, now())}
       </p>
       <p class="hint">
-        {span(Date.parse(hold.until) - now())} left:{" "}
-        <a href={href(`/maintenance#${hold.id}`)}>{hold.name}</a>
+        {span(Date.parse(suppression.until) - now())} left:{" "}
+        <a href={href(`/maintenance#${suppression.id}`)}>{suppression.name}</a>
       </p>
-      <div class="buttons">{isSilence && mayEnd && <Action act={end}>End silence</Action>}</div>
+      <div class="buttons">
+        {isSilence && mayEnd && <Action act={endSilence}>End silence</Action>}
+      </div>
     </>
   );
 }
 
-const when = ({ at }: FollowUp): string =>
+const formatTimeUntil = ({ at }: FollowUp): string =>
   Date.parse(at) - now() < 1000 ? "now" : `in ${span(Date.parse(at) - now())}`;
 
-function whyNone({ flapping, notified }: Incident, unacknowledged: number): ComponentChildren {
+function explainNoEscalation(
+  { flapping, notified }: Incident,
+  unacknowledged: number,
+): ComponentChildren {
   if (unacknowledged === 0) return "Acknowledged incidents do not escalate.";
   if (flapping?.resolves_at) return "Escalation is paused while the monitor is up.";
+
   return notified ? (
     <>
       No <a href={href("/notifications")}>route</a> has any remaining escalation steps.
@@ -260,34 +288,38 @@ function whyNone({ flapping, notified }: Incident, unacknowledged: number): Comp
   );
 }
 
-function Next({
-  incident,
-  next: { escalation, reminder, unacknowledged },
-}: {
+interface NextEscalationProps {
   incident: Incident;
-  next: IncidentFollowUps;
-}): JSX.Element {
-  const disabled = new Set([escalation, reminder].flatMap((one) => one?.disabled_channels ?? []));
+  followUps: IncidentFollowUps;
+}
+
+function NextEscalation({
+  incident,
+  followUps: { escalation, reminder, unacknowledged },
+}: NextEscalationProps): JSX.Element {
+  const noEscalationText = unacknowledged === 0 ? "Stopped" : "None scheduled";
+  const disabledChannels = new Set(
+    [escalation, reminder].flatMap((followUp) => followUp?.disabled_channels ?? []),
+  );
+
   return (
     <>
       <p class="statement">
         {escalation
-          ? `${escalation.channels.join(", ")} ${when(escalation)}`
-          : unacknowledged === 0
-            ? "Stopped"
-            : "None scheduled"}
+          ? `${escalation.channels.join(", ")} ${formatTimeUntil(escalation)}`
+          : noEscalationText}
       </p>
       <p class="hint">
         {escalation
           ? `At ${stamp(escalation.at, now())} (step ${escalation.step} of route ${escalation.route}).`
-          : whyNone(incident, unacknowledged)}
+          : explainNoEscalation(incident, unacknowledged)}
       </p>
       {reminder && (
         <p class="reminder">
-          Reminder to <b>{reminder.channels.join(", ")}</b> {when(reminder)}
+          Reminder to <b>{reminder.channels.join(", ")}</b> {formatTimeUntil(reminder)}
         </p>
       )}
-      {[...disabled].map((name) => (
+      {[...disabledChannels].map((name) => (
         <p key={name} class="refusal">
           {name} is disabled and will not be notified.
         </p>

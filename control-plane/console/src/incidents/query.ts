@@ -19,14 +19,21 @@ export type IncidentQuery = Partial<
   >
 >;
 
-/** Returns the midnight that is `daysLater` days after the start of `date`, or undefined if the date is invalid. */
+/**
+ * Returns the midnight that is `daysLater` days after the start of `date`, or undefined if the date
+ * is invalid.
+ */
 function midnight(date: string | undefined, daysLater: number, isUtc: boolean): string | undefined {
   if (!date || !/^[12]\d{3}-\d\d-\d\d$/.test(date)) return undefined;
+
   const start = new Date(`${date}T00:00${isUtc ? "Z" : ""}`);
   if (Number.isNaN(start.getTime())) return undefined;
 
-  if (isUtc) start.setUTCDate(start.getUTCDate() + daysLater);
-  else start.setDate(start.getDate() + daysLater);
+  if (isUtc) {
+    start.setUTCDate(start.getUTCDate() + daysLater);
+  } else {
+    start.setDate(start.getDate() + daysLater);
+  }
   return start.toISOString();
 }
 

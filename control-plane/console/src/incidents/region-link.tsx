@@ -1,35 +1,38 @@
-// Leads from an incident of latency to its region, at the time of the incident.
+// Links a latency incident to its region's page, zoomed to the time of the incident.
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import type { Incident } from "../api/types";
-import { around, rangeQuery } from "../charts/time-range";
+import { periodAround, rangeQuery } from "../charts/time-range";
 import { href, regionHref } from "../routes";
 
-/** The range is this many times as long as the incident. */
-const CONTEXT = 3;
+/** The length of the linked time range, as a multiple of the incident's duration. */
+const ZOOM_OUT_FACTOR = 3;
 
-export function RegionLink({
-  incident,
-  class: look,
-}: {
+interface RegionLinkProps {
   incident: Incident;
   class?: string;
-}): JSX.Element {
+}
+
+export function RegionLink({ incident, class: className }: RegionLinkProps): JSX.Element {
   const { subject, started_at, resolved_at } = incident;
-  const [from, to] = [Date.parse(started_at), Date.parse(resolved_at ?? "")];
+  const from = Date.parse(started_at);
+  const to = Date.parse(resolved_at ?? "");
   const range = rangeQuery(
-    resolved_at ? around((from + to) / 2, (to - from) * CONTEXT, now()) : "24h",
+    resolved_at ? periodAround((from + to) / 2, (to - from) * ZOOM_OUT_FACTOR, now()) : "24h",
   );
-  // The id of the subject begins with that of the region, which stays after a rename.
+
+  // The subject's ID starts with the region's ID, which survives renames.
   const [region = ""] = subject.id.split("/");
-  if (region === "all")
+  if (region === "all") {
     return (
-      <a class={look} href={href(`/regions?${new URLSearchParams(range)}`)}>
+      <a class={className} href={href(`/regions?${new URLSearchParams(range)}`)}>
         Compare regions
       </a>
     );
+  }
+
   return (
-    <a class={look} href={regionHref(region, range)}>
+    <a class={className} href={regionHref(region, range)}>
       Region {subject.name}
     </a>
   );

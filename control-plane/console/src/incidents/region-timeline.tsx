@@ -1,4 +1,4 @@
-// What each region saw of an incident, on one clock. The tracks hold no text, so no line can cross a label.
+// Charts each region's status during an incident on a shared time axis.
 import { Bell, Check, type LucideIcon, TriangleAlert, UserCheck } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -8,34 +8,36 @@ import { Tabs } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
 import { Card } from "../parts/page";
 import { clock, span } from "../time";
-import { STATE, reason } from "../words";
+import { STATE, reasonLabel } from "../words";
 import "./region-timeline.css";
 
-const VIEWS = [
+const VIEW_OPTIONS = [
   ["beginning", "Start"],
   ["whole", "Entire incident"],
 ] as const;
-const MARK: Record<string, [string, LucideIcon]> = {
+
+const MILESTONES: Record<string, [string, LucideIcon]> = {
   quorum: ["Quorum reached", TriangleAlert],
   notified: ["Notified", Bell],
   acknowledged: ["Acknowledged", UserCheck],
   resolved: ["Resolved", Check],
 };
-/** Later notifications, such as reminders, get no mark. */
-const NOTIFIED_MARKS = 3;
-const PIN_PX = 22;
+
+/** Limits the pins so that reminders don't clutter the chart. */
+const MAX_NOTIFICATION_PINS = 3;
+const PIN_WIDTH_PX = 22;
 const MARGIN_MS = 30_000;
 
-/** Where a pin stands: at its time, unless it would cover an earlier one or leave the track. */
-function pinLeft(shares: number[], place: number): string {
-  const after = shares
-    .slice(0, place + 1)
-    .map((share, other) => `${share}% + ${(place - other) * PIN_PX}px`);
-  return `min(max(${after.join(", ")}), 100% - ${(shares.length - place - 0.5) * PIN_PX}px)`;
+/** Returns a pin's CSS `left`, shifted if necessary to avoid overlaps and stay within the track. */
+function pinLeft(positions: number[], index: number): string {
+  const minOffsets = positions
+    .slice(0, index + 1)
+    .map((position, otherIndex) => `${position}% + ${(index - otherIndex) * PIN_WIDTH_PX}px`);
+  return `min(max(${minOffsets.join(", ")}), 100% - ${(positions.length - index - 0.5) * PIN_WIDTH_PX}px)`;
 }
 
-function Pin({ kind, left }: { kind: string; left?: string }): JSX.Element {
-  const Icon = MARK[kind]?.[1] ?? Bell;
+function MilestonePin({ kind, left }: { kind: string; left?: string }): JSX.Element {
+  const Icon = MILESTONES[kind]?.[1] ?? Bell;
   return (
     <span class={`pin ${kind}`} style={{ left }}>
       <Icon aria-hidden="true" />
@@ -43,75 +45,96 @@ function Pin({ kind, left }: { kind: string; left?: string }): JSX.Element {
   );
 }
 
-/** The beginning shows the seconds until people were notified. */
-export function Lanes({ lanes, began }: { lanes: IncidentLanes; began: number }): JSX.Element {
+interface RegionTimelineProps {
+  lanes: IncidentLanes;
+  startedAt: number;
+}
+
+/** The "Start" view zooms in on the period between the first failure and the first alert. */
+export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.Element {
   const [view, setView] = useState<"beginning" | "whole">(
-    lanes.marks.some((mark) => mark.kind === "resolved") ? "whole" : "beginning",
+    lanes.marks.some((milestone) => milestone.kind === "resolved") ? "whole" : "beginning",
   );
-  const notified = lanes.marks.filter((mark) => mark.kind === "notified");
-  const first = notified[0] ?? lanes.marks[0];
-  const known = first ? Date.parse(first.at) : began;
-  const whole = [Date.parse(lanes.from), Date.parse(lanes.to)] as const;
+  const notifications = lanes.marks.filter((milestone) => milestone.kind === "notified");
+  const firstMilestone = notifications[0] ?? lanes.marks[0];
+  const detectedAt = firstMilestone ? Date.parse(firstMilestone.at) : startedAt;
+  const fullRange = [Date.parse(lanes.from), Date.parse(lanes.to)] as const;
   const [from, to] =
     view === "whole"
-      ? whole
+      ? fullRange
       : [
-          Math.max(whole[0], began - MARGIN_MS),
-          Math.min(whole[1], known + (known - began) / 2 + MARGIN_MS),
+          Math.max(fullRange[0], startedAt - MARGIN_MS),
+          Math.min(fullRange[1], detectedAt + (detectedAt - startedAt) / 2 + MARGIN_MS),
         ];
-  const x = (at: string): number =>
-    Math.max(0, Math.min(100, ((Date.parse(at) - from) / (to - from)) * 100));
-  const marks = lanes.marks.filter((mark) => notified.indexOf(mark) < NOTIFIED_MARKS);
-  const shown = marks.filter((mark) => Date.parse(mark.at) >= from && Date.parse(mark.at) <= to);
-  const shares = shown.map((mark) => x(mark.at));
+
+  const toPercent = (timestamp: string): number =>
+    Math.max(0, Math.min(100, ((Date.parse(timestamp) - from) / (to - from)) * 100));
+
+  const milestones = lanes.marks.filter(
+    (milestone) => notifications.indexOf(milestone) < MAX_NOTIFICATION_PINS,
+  );
+  const visibleMilestones = milestones.filter(
+    (milestone) => Date.parse(milestone.at) >= from && Date.parse(milestone.at) <= to,
+  );
+  const positions = visibleMilestones.map((milestone) => toPercent(milestone.at));
+
   // An error that all failing regions share is already in the headline.
   const errors = lanes.regions.flatMap(({ spans }) =>
-    spans.filter((part) => part.state === "down").map((part) => part.message || part.reason),
+    spans
+      .filter((segment) => segment.state === "down")
+      .map((segment) => segment.message || segment.reason),
   );
   const hasOneError = new Set(errors).size === 1;
+
   return (
     <Card
       title="Status by region"
       class="states"
-      aside={<Tabs label="Time range" value={view} options={VIEWS} choose={setView} />}
+      aside={<Tabs label="Time range" value={view} options={VIEW_OPTIONS} choose={setView} />}
     >
       <div class="pins">
-        {shown.map((mark, place) => (
-          <Pin key={place} kind={mark.kind} left={pinLeft(shares, place)} />
+        {visibleMilestones.map((milestone, index) => (
+          <MilestonePin key={index} kind={milestone.kind} left={pinLeft(positions, index)} />
         ))}
       </div>
       {lanes.regions.map(({ region, spans }) => {
-        const parts = spans.filter(
-          (part) => Date.parse(part.to) > from && Date.parse(part.from) < to,
+        const segments = spans.filter(
+          (segment) => Date.parse(segment.to) > from && Date.parse(segment.from) < to,
         );
-        const failed =
-          parts.findLast((part) => part.state === "down") ??
-          parts.findLast((part) => part.state !== "up");
-        const last = toState(parts.at(-1)?.state ?? "unknown");
-        const seen =
-          failed &&
-          (hasOneError && failed.state === "down" ? "" : failed.message || reason(failed.reason));
+        const lastFailure =
+          segments.findLast((segment) => segment.state === "down") ??
+          segments.findLast((segment) => segment.state !== "up");
+        const lastState = toState(segments.at(-1)?.state ?? "unknown");
+        const errorText =
+          lastFailure &&
+          (hasOneError && lastFailure.state === "down"
+            ? ""
+            : lastFailure.message || reasonLabel(lastFailure.reason));
+
         return (
           <div class="lane" key={region}>
             <div class="lane-name">
-              <Glyph state={last} label />
+              <Glyph state={lastState} label />
               <b>{region}</b>
-              <small>{seen && (failed?.state === last ? seen : `previously: ${seen}`)}</small>
+              <small>
+                {errorText &&
+                  (lastFailure?.state === lastState ? errorText : `previously: ${errorText}`)}
+              </small>
             </div>
             <div class="track">
-              {parts.map((part) => (
+              {segments.map((segment) => (
                 <span
-                  key={part.from}
-                  class={`span ${part.state}`}
-                  title={`${clock(part.from)} ${STATE[toState(part.state)]} ${part.message ?? reason(part.reason)}`}
+                  key={segment.from}
+                  class={`span ${segment.state}`}
+                  title={`${clock(segment.from)} ${STATE[toState(segment.state)]} ${segment.message ?? reasonLabel(segment.reason)}`}
                   style={{
-                    left: `${x(part.from)}%`,
-                    width: `${Math.max(0.2, x(part.to) - x(part.from))}%`,
+                    left: `${toPercent(segment.from)}%`,
+                    width: `${Math.max(0.2, toPercent(segment.to) - toPercent(segment.from))}%`,
                   }}
                 />
               ))}
-              {shares.map((share, place) => (
-                <i key={place} class="upright" style={{ left: `${share}%` }} />
+              {positions.map((position, index) => (
+                <i key={index} class="upright" style={{ left: `${position}%` }} />
               ))}
             </div>
           </div>
@@ -119,11 +142,12 @@ export function Lanes({ lanes, began }: { lanes: IncidentLanes; began: number })
       })}
       <Axis from={from} to={to} />
       <ol class="marks">
-        {marks.map((mark, place) => (
-          <li key={place}>
-            <Pin kind={mark.kind} /> {MARK[mark.kind]?.[0] ?? mark.kind}
-            {notified.indexOf(mark) > 0 && " again"} after{" "}
-            <b>{span(Date.parse(mark.at) - began)}</b>
+        {milestones.map((milestone, index) => (
+          <li key={index}>
+            <MilestonePin kind={milestone.kind} />{" "}
+            {MILESTONES[milestone.kind]?.[0] ?? milestone.kind}
+            {notifications.indexOf(milestone) > 0 && " again"} after{" "}
+            <b>{span(Date.parse(milestone.at) - startedAt)}</b>
           </li>
         ))}
       </ol>

@@ -25,19 +25,21 @@ import { abbreviateNames, subjectName } from "../words";
 const MAX_MEMBERS_SHOWN = 100;
 const REFRESH_SECONDS = 10;
 
-/** If `isCollapsed`, each incident represents its whole group. */
-export const IncidentRows = ({
-  incidents,
-  isCollapsed,
-}: {
+interface IncidentRowsProps {
   incidents: Incident[];
   isCollapsed: boolean;
-}): JSX.Element => (
+}
+
+/** If `isCollapsed`, each incident represents its whole group. */
+export const IncidentRows = ({ incidents, isCollapsed }: IncidentRowsProps): JSX.Element => (
   <ul class="lines">
     {incidents.map((incident) => {
       const group = isCollapsed && sharedCause(incident);
-      // A resolved member can match a filter while its group is still open. It then only represents itself.
+
+      // A resolved member can match a filter while its group is still open. It then only represents
+      // itself.
       const representsGroup = group && (group.state === "resolved" || !incident.resolved_at);
+
       return representsGroup ? (
         <GroupRow key={causeKey(incident)} incident={incident} group={group} />
       ) : (
@@ -87,6 +89,7 @@ function IncidentRow({ incident }: { incident: Incident }): JSX.Element {
       <b>{subjectName(subject)}</b> {badge !== "Resolved" && <em>{badge}</em>}
     </>
   );
+
   return (
     <Row
       incident={incident}
@@ -103,6 +106,7 @@ function IncidentRow({ incident }: { incident: Incident }): JSX.Element {
 function GroupRow({ incident, group }: { incident: Incident; group: GroupReference }): JSX.Element {
   const [isExpanded, setExpanded] = useState(false);
   const count = group.incident_count ?? 0;
+
   return (
     <Row
       incident={incident}
@@ -115,24 +119,25 @@ function GroupRow({ incident, group }: { incident: Incident; group: GroupReferen
         <summary>
           {isExpanded ? "Hide" : "Show"} {plural(count, "incident")}
         </summary>
-        {isExpanded && <Members groupId={group.id} />}
+        {isExpanded && <GroupMembers groupId={group.id} />}
       </details>
     </Row>
   );
 }
 
-function Members({ groupId }: { groupId: string }): JSX.Element {
+function GroupMembers({ groupId }: { groupId: string }): JSX.Element {
   const { data, error } = useLoad(
     "/incidents",
     { query: { group: groupId, limit: MAX_MEMBERS_SHOWN } },
     REFRESH_SECONDS,
   );
-  if (!data)
+  if (!data) {
     return (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     );
+  }
 
   return (
     <>

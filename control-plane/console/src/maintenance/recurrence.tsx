@@ -1,85 +1,102 @@
-// How a maintenance window repeats.
+// Recurrence settings for maintenance windows.
 import type { JSX } from "preact";
 import { type Day, type Repeats, dayValues } from "../api/types";
-import { instant, wallTime } from "../datetime-local";
-import type { Change } from "../parts/use-draft";
+import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
+import type { UpdateDraft } from "../parts/use-draft";
 import type { Problems } from "../parts/form";
 import { LOCAL_ZONE, SelectField, TimeField } from "../parts/inputs";
 import { Picker } from "../parts/picker";
 
 const PERIODS = ["never", "every day", "every week", "every month"] as const;
-const WEEKS = ["first", "second", "third", "fourth", "last"];
+const WEEK_ORDINALS = ["first", "second", "third", "fourth", "last"];
+
 const MONTH_DAYS = [
-  ...WEEKS.flatMap((week) => dayValues.map((day) => `${week} ${day}`)),
+  ...WEEK_ORDINALS.flatMap((week) => dayValues.map((day) => `${week} ${day}`)),
   ...Array.from({ length: 30 }, (_, day) => `${day + 1}`),
   "last day",
 ];
 
-export interface Schedule {
+export interface RecurrenceDraft {
   period: (typeof PERIODS)[number];
-  on: Day[];
-  monthly: string[];
+  weekdays: Day[];
+  monthDays: string[];
   zone: string;
   until: string;
 }
 
-export function scheduleOf(repeats?: Repeats | null): Schedule {
-  if (!repeats) return { period: "never", on: [], monthly: [], zone: LOCAL_ZONE, until: "" };
+function recurrencePeriod({ on = [], monthly = [] }: Repeats): RecurrenceDraft["period"] {
+  if (monthly.length > 0) return "every month";
+  return on.length > 0 ? "every week" : "every day";
+}
+
+export function toRecurrenceDraft(repeats?: Repeats | null): RecurrenceDraft {
+  if (!repeats) {
+    return { period: "never", weekdays: [], monthDays: [], zone: LOCAL_ZONE, until: "" };
+  }
+
   const { on = [], monthly = [], time_zone: zone, until } = repeats;
-  const period = monthly.length > 0 ? "every month" : on.length > 0 ? "every week" : "every day";
+  const period = recurrencePeriod(repeats);
+
   return {
     period,
-    on,
-    monthly: monthly.map(String),
+    weekdays: on,
+    monthDays: monthly.map(String),
     zone,
-    until: until ? wallTime(until, zone) : "",
+    until: until ? toDateTimeLocal(until, zone) : "",
   };
 }
 
-export function repeatsOf(
-  { period, on, monthly, zone, until }: Schedule,
+export function fromRecurrenceDraft(
+  { period, weekdays, monthDays, zone, until }: RecurrenceDraft,
   stored?: Repeats | null,
 ): Repeats | undefined {
   if (period === "never") return undefined;
+
   const days = {
-    on: period === "every week" ? on : [],
-    monthly: period === "every month" ? monthly : [],
+    on: period === "every week" ? weekdays : [],
+    monthly: period === "every month" ? monthDays : [],
   };
-  // The API reads no days as every day.
-  if (period !== "every day" && days.on.length + days.monthly.length === 0)
+
+  // The API would treat an empty list as every day.
+  if (period !== "every day" && days.on.length + days.monthly.length === 0) {
     throw new Error("Select at least one day to repeat on.");
-  return { ...days, time_zone: zone, until: until ? instant(until, stored?.until, zone) : null };
+  }
+
+  return {
+    ...days,
+    time_zone: zone,
+    until: until ? fromDateTimeLocal(until, stored?.until, zone) : null,
+  };
 }
 
-export function inWords({ on = [], monthly = [] }: Repeats): string {
+export function describeRecurrence({ on = [], monthly = [] }: Repeats): string {
   const days = monthly.map((day) => (Number(day) ? `day ${day}` : day));
   const text =
     days.length > 0 ? `${days.join(", ")} of each month` : `every ${on.join(", ") || "day"}`;
   return text.replace(/\b\w(?=\w+day)/g, (letter) => letter.toUpperCase());
 }
 
-/** Reads "15th", "31" and "1st Sunday" as the list writes them. */
-function monthDay(text: string): string {
-  const plain = text
+/** Converts input such as "15th", "31" or "1st Sunday" into a value from `MONTH_DAYS`. */
+function normaliseMonthDay(text: string): string {
+  const normalised = text
     .toLowerCase()
     .replace(/\s+/g, " ")
     .replace(/(\d)(st|nd|rd|th|\.)/, "$1");
-  return plain
+  return normalised
     .replace(/^31$/, "last day")
-    .replace(/^[1-4](?= )/, (week) => WEEKS[Number(week) - 1] ?? week);
+    .replace(/^[1-4](?= )/, (week) => WEEK_ORDINALS[Number(week) - 1] ?? week);
 }
 
-export function RepeatFields({
-  value,
-  change,
-  problems,
-}: {
-  value: Schedule;
-  change: Change<Schedule>;
+interface RecurrenceFieldsProps {
+  value: RecurrenceDraft;
+  change: UpdateDraft<RecurrenceDraft>;
   problems: Problems;
-}): JSX.Element {
-  const options = (values: readonly string[]): { value: string }[] =>
-    values.map((one) => ({ value: one }));
+}
+
+export function RecurrenceFields({ value, change, problems }: RecurrenceFieldsProps): JSX.Element {
+  const toOptions = (values: readonly string[]): { value: string }[] =>
+    values.map((day) => ({ value: day }));
+
   return (
     <div class="field-row">
       <SelectField
@@ -94,9 +111,9 @@ export function RepeatFields({
           label="Days of the week"
           name="repeats.on"
           problems={problems}
-          options={options(dayValues)}
-          value={value.on}
-          change={(on) => change({ on: on as Day[] })}
+          options={toOptions(dayValues)}
+          value={value.weekdays}
+          change={(weekdays) => change({ weekdays: weekdays as Day[] })}
         />
       )}
       {value.period === "every month" && (
@@ -105,10 +122,10 @@ export function RepeatFields({
           name="repeats.monthly"
           problems={problems}
           hint="For example, first Sunday, last Friday, 15. If a month is too short for a date, its last day is used."
-          options={options(MONTH_DAYS)}
-          normalise={monthDay}
-          value={value.monthly}
-          change={(monthly) => change({ monthly })}
+          options={toOptions(MONTH_DAYS)}
+          normalise={normaliseMonthDay}
+          value={value.monthDays}
+          change={(monthDays) => change({ monthDays })}
         />
       )}
       {value.period !== "never" && (

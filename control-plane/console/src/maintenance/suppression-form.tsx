@@ -1,74 +1,92 @@
-// Creates and changes a maintenance window or a silence.
+// The form for creating or editing a maintenance window or silence.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
 import { defaultLabels } from "../api/me";
 import type { MaintenanceWindow, Matchers, Silence } from "../api/types";
-import { instant, wallTime } from "../datetime-local";
-import { type Change, useDraft } from "../parts/use-draft";
+import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
+import { type UpdateDraft, useDraft } from "../parts/use-draft";
 import { Form, type Problems, Tabs } from "../parts/form";
-import { TextField, TimeField, ZoneField } from "../parts/inputs";
-import { LabelPicker, Matches, MonitorPicker } from "../parts/resource-pickers";
-import { RepeatFields, repeatsOf, scheduleOf } from "./recurrence";
+import { TextField, TimeField, TimeZoneField } from "../parts/inputs";
+import { LabelPicker, MatchingMonitors, MonitorPicker } from "../parts/resource-pickers";
+import { RecurrenceFields, fromRecurrenceDraft, toRecurrenceDraft } from "./recurrence";
 
-const KINDS = [
+const KIND_OPTIONS = [
   ["maintenance", "Maintenance"],
   ["silence", "Silence"],
 ] as const;
-const SHOWN = ["name", "comment", "matchers", "starts_at", "ends_at", "repeats"];
+
+const INLINE_ERROR_FIELDS = ["name", "comment", "matchers", "starts_at", "ends_at", "repeats"];
 const HOUR_MS = 3_600_000;
 
 export type Suppression = MaintenanceWindow | Silence;
 
-export const isWindow = (one: Suppression): one is MaintenanceWindow => "name" in one;
-export const textOf = (one: Suppression): string => (isWindow(one) ? one.name : one.comment);
+export const isMaintenanceWindow = (suppression: Suppression): suppression is MaintenanceWindow =>
+  "name" in suppression;
 
-export function SuppressionForm({
-  stored,
-  done,
-}: {
-  stored?: Suppression;
-  done: () => void;
-}): JSX.Element {
-  const storedRepeats = stored && isWindow(stored) ? stored.repeats : undefined;
-  const [kind, setKind] = useState<(typeof KINDS)[number][0]>(
-    stored && !isWindow(stored) ? "silence" : "maintenance",
+export const suppressionReason = (suppression: Suppression): string =>
+  isMaintenanceWindow(suppression) ? suppression.name : suppression.comment;
+
+interface SuppressionFormProps {
+  existing?: Suppression;
+  onDone: () => void;
+}
+
+export function SuppressionForm({ existing, onDone }: SuppressionFormProps): JSX.Element {
+  const storedRepeats = existing && isMaintenanceWindow(existing) ? existing.repeats : undefined;
+  const [kind, setKind] = useState<(typeof KIND_OPTIONS)[number][0]>(
+    existing && !isMaintenanceWindow(existing) ? "silence" : "maintenance",
   );
-  const [schedule, changeSchedule] = useDraft(() => scheduleOf(storedRepeats));
+  const [schedule, changeSchedule] = useDraft(() => toRecurrenceDraft(storedRepeats));
   const [matchers, changeMatchers] = useDraft<Matchers>(
-    () => stored?.matchers ?? { labels: defaultLabels() },
+    () => existing?.matchers ?? { labels: defaultLabels() },
   );
   const [{ text, from, to }, change] = useDraft(() => ({
-    text: stored ? textOf(stored) : "",
-    from: wallTime(stored?.starts_at ?? now(), schedule.zone),
-    to: wallTime(stored?.ends_at ?? now() + HOUR_MS, schedule.zone),
+    text: existing ? suppressionReason(existing) : "",
+    from: toDateTimeLocal(existing?.starts_at ?? now(), schedule.zone),
+    to: toDateTimeLocal(existing?.ends_at ?? now() + HOUR_MS, schedule.zone),
   }));
-  const send = async (): Promise<void> => {
-    const shared = {
+
+  const handleSubmit = async (): Promise<void> => {
+    const commonFields = {
       matchers,
-      starts_at: instant(from, stored?.starts_at, schedule.zone),
-      ends_at: instant(to, stored?.ends_at, schedule.zone),
+      starts_at: fromDateTimeLocal(from, existing?.starts_at, schedule.zone),
+      ends_at: fromDateTimeLocal(to, existing?.ends_at, schedule.zone),
     };
-    const old = stored && byId(stored.id, stored.revision);
+    const updateParams = existing && byId(existing.id, existing.revision);
     if (kind === "silence") {
-      await (old
-        ? api.PATCH("/silences/{id}", { ...old, body: { comment: text, ends_at: shared.ends_at } })
-        : api.POST("/silences", { body: { ...shared, comment: text } }));
+      await (updateParams
+        ? api.PATCH("/silences/{id}", {
+            ...updateParams,
+            body: { comment: text, ends_at: commonFields.ends_at },
+          })
+        : api.POST("/silences", { body: { ...commonFields, comment: text } }));
     } else {
-      const body = { ...shared, name: text, repeats: repeatsOf(schedule, storedRepeats) };
-      await (old
-        ? api.POST("/maintenance-windows/{id}/replace", { ...old, body })
+      const body = {
+        ...commonFields,
+        name: text,
+        repeats: fromRecurrenceDraft(schedule, storedRepeats),
+      };
+      await (updateParams
+        ? api.POST("/maintenance-windows/{id}/replace", { ...updateParams, body })
         : api.POST("/maintenance-windows", { body }));
     }
-    done();
+    onDone();
   };
-  const isFixed = stored !== undefined && kind === "silence";
-  const repeats = kind === "maintenance" && schedule.period !== "never";
+
+  const isExistingSilence = existing !== undefined && kind === "silence";
+  const isRecurring = kind === "maintenance" && schedule.period !== "never";
+
   return (
-    <Form send={send} submit={stored ? "Save" : "Create"} cancel={stored && done} shown={SHOWN}>
+    <Form
+      send={handleSubmit}
+      submit={existing ? "Save" : "Create"}
+      cancel={existing && onDone}
+      shown={INLINE_ERROR_FIELDS}
+    >
       {(problems) => (
         <>
-          {!stored && <Tabs label="Type" value={kind} options={KINDS} choose={setKind} />}
+          {!existing && <Tabs label="Type" value={kind} options={KIND_OPTIONS} choose={setKind} />}
           <TextField
             label="Reason"
             name={kind === "silence" ? "comment" : "name"}
@@ -77,16 +95,16 @@ export function SuppressionForm({
             value={text}
             change={(text) => change({ text })}
           />
-          {!isFixed && (
+          {!isExistingSilence && (
             <MatcherFields value={matchers} change={changeMatchers} problems={problems} />
           )}
           <div class="field-row">
-            {!isFixed && (
+            {!isExistingSilence && (
               <TimeField
                 label="From"
                 name="starts_at"
                 problems={problems}
-                hint={repeats ? "Repeats at this time of day, starting on this date." : ""}
+                hint={isRecurring ? "Repeats at this time of day, starting on this date." : ""}
                 value={from}
                 change={(from) => change({ from })}
               />
@@ -95,11 +113,11 @@ export function SuppressionForm({
               label="Until"
               name="ends_at"
               problems={problems}
-              hint={repeats ? "Sets the duration of each occurrence." : ""}
+              hint={isRecurring ? "Sets the duration of each occurrence." : ""}
               value={to}
               change={(to) => change({ to })}
             />
-            <ZoneField
+            <TimeZoneField
               label="Time zone"
               name="repeats.time_zone"
               value={schedule.zone}
@@ -108,13 +126,13 @@ export function SuppressionForm({
             />
           </div>
           {kind === "maintenance" && (
-            <RepeatFields value={schedule} change={changeSchedule} problems={problems} />
+            <RecurrenceFields value={schedule} change={changeSchedule} problems={problems} />
           )}
           <p class="hint">
             Checks keep running. You will be alerted afterwards if a monitor is still failing.
             {kind === "maintenance" && " Maintenance does not count as downtime."}
-            {stored?.source &&
-              ` Managed as code (${stored.source}). The next apply will overwrite edits made here.`}
+            {existing?.source &&
+              ` Managed as code (${existing.source}). The next apply will overwrite edits made here.`}
           </p>
         </>
       )}
@@ -122,23 +140,26 @@ export function SuppressionForm({
   );
 }
 
+interface MatcherFieldsProps {
+  value: Matchers;
+  change: UpdateDraft<Matchers>;
+  problems: Problems;
+}
+
 function MatcherFields({
   value: { monitors = [], labels = {} },
   change,
   problems,
-}: {
-  value: Matchers;
-  change: Change<Matchers>;
-  problems: Problems;
-}): JSX.Element {
-  const isAll = monitors.includes("*");
+}: MatcherFieldsProps): JSX.Element {
+  const matchesAllMonitors = monitors.includes("*");
   const isEmpty = monitors.length + Object.keys(labels).length === 0;
+
   return (
     <>
       <div class="field-row">
         <MonitorPicker
-          free
-          isOwn
+          allowCustom
+          ownTeamsOnly
           label="Monitors"
           name="matchers.monitors"
           hint="Enter * for all monitors."
@@ -157,11 +178,11 @@ function MatcherFields({
           change={(labels) => change({ labels })}
         />
       </div>
-      {/* The line is always there, so that leaving a picker does not move the button under the pointer. */}
+      {/* Always render a hint, so that the submit button doesn't move while it is being clicked. */}
       {isEmpty ? (
         <p class="hint matches">Choose monitors, labels or both.</p>
       ) : (
-        <Matches monitors={isAll ? [] : monitors} labels={labels} />
+        <MatchingMonitors monitors={matchesAllMonitors ? [] : monitors} labels={labels} />
       )}
     </>
   );

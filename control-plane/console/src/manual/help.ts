@@ -1,7 +1,7 @@
-// The part of the manual that explains each page of the console.
+// Maps each console page to the relevant section of the manual.
 
-/** The first row that matches counts. `*` is any one segment, and the page may have a longer query. */
-export const HELP: readonly (readonly [page: string, manual: string])[] = [
+/** The first match wins. `*` matches one path segment, and extra query parameters are ignored. */
+export const HELP_LINKS: readonly (readonly [page: string, manual: string])[] = [
   ["/", "guides/console#see-what-is-wrong"],
   ["/start", "guides/quick-start"],
   ["/import", "guides/import"],
@@ -35,15 +35,15 @@ export const HELP: readonly (readonly [page: string, manual: string])[] = [
   ["/settings", "guides/people#protect-your-account"],
 ];
 
-function matches(page: string, path: string, query: URLSearchParams): boolean {
-  const [pattern = "", wanted] = page.split("?");
+function matchesPage(page: string, path: string, query: URLSearchParams): boolean {
+  const [pattern = "", requiredQuery] = page.split("?");
   return (
     new RegExp(`^${pattern.replaceAll("*", "[^/]+")}/?$`).test(path) &&
-    [...new URLSearchParams(wanted)].every(([name, value]) => query.get(name) === value)
+    [...new URLSearchParams(requiredQuery)].every(([name, value]) => query.get(name) === value)
   );
 }
 
-export function helpAddress(path: string, query: URLSearchParams): string | undefined {
-  const row = HELP.find(([page]) => matches(page, path, query));
+export function helpPath(path: string, query: URLSearchParams): string | undefined {
+  const row = HELP_LINKS.find(([page]) => matchesPage(page, path, query));
   return row && `/manual/${row[1]}`;
 }

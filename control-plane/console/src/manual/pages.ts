@@ -1,6 +1,6 @@
-// The pages of the manual, by their address. The text of each loads when it is shown.
+// The manual's pages, keyed by path. Each page's HTML is loaded on demand.
 import { BASE_PATH } from "../base";
-import { manualAddress } from "./path";
+import { manualPath } from "./path";
 import type { Outline } from "./render";
 
 export interface ManualPage extends Outline {
@@ -13,14 +13,16 @@ const OUTLINES = import.meta.glob<Outline>("./**/*.md", {
   import: "default",
   eager: true,
 });
-const TEXTS = import.meta.glob<string>("./**/*.md", {
+
+const HTML_LOADERS = import.meta.glob<string>("./**/*.md", {
   base: "../../../../docs",
   import: "default",
 });
 
-export const MANUAL = new Map<string, ManualPage>();
-for (const [file, text] of Object.entries(TEXTS)) {
+export const MANUAL_PAGES = new Map<string, ManualPage>();
+
+for (const [file, loadHtml] of Object.entries(HTML_LOADERS)) {
   const html = async (): Promise<string> =>
-    (await text()).replaceAll('href="/', `href="${BASE_PATH}/`);
-  MANUAL.set(manualAddress(file.slice("./".length)), { ...(OUTLINES[file] as Outline), html });
+    (await loadHtml()).replaceAll('href="/', `href="${BASE_PATH}/`);
+  MANUAL_PAGES.set(manualPath(file.slice("./".length)), { ...(OUTLINES[file] as Outline), html });
 }

@@ -1,5 +1,5 @@
-// Where the console shows a page of docs/.
+// Maps files in docs/ to console paths.
 
-/** `guides/slos.md` is at `/manual/guides/slos`. The `README.md` of a folder has the folder's address. */
-export const manualAddress = (file: string): string =>
+/** Maps `guides/slos.md` to `/manual/guides/slos`, and a `README.md` to its directory. */
+export const manualPath = (file: string): string =>
   `/manual/${file}`.replace(/(\/README)?\.md$/, "");

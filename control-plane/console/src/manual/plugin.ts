@@ -1,26 +1,32 @@
-// Lets the console import the Markdown of docs/: a page as its HTML, and with `?outline` as its title and headings.
+// A Vite plugin that imports Markdown from docs/ as HTML, or as an outline with `?outline`.
 import type { Plugin } from "vite";
-import { render } from "./render.ts";
+import { renderPage } from "./render.ts";
 
-const PAGE = /^.*\/docs\/(.+\.md)(\?outline)?$/;
-/** Text has no quotation marks after it is escaped, so only the pictures of the tree match. */
-const PICTURE = /(?<=<img src=")([^":]+)(?=")/;
+const DOCS_MODULE_PATTERN = /^.*\/docs\/(.+\.md)(\?outline)?$/;
+/** Matches relative image paths. Code samples never match, because their quotes are escaped. */
+const LOCAL_IMAGE_PATTERN = /(?<=<img src=")([^":]+)(?=")/;
 
-/** A module that imports the pictures, so that they become assets. */
+/** Generates a module that imports the page's images, so that Vite bundles them as assets. */
 function pageModule(html: string): string {
-  const parts = html.split(PICTURE);
-  const imports = parts.flatMap((part, at) =>
-    at % 2 ? [`import picture${at} from ${JSON.stringify(`./${decodeURI(part)}`)};`] : [],
+  // Splitting on a capture group puts the image paths at the odd indexes.
+  const parts = html.split(LOCAL_IMAGE_PATTERN);
+  const imports = parts.flatMap((part, index) =>
+    index % 2 ? [`import picture${index} from ${JSON.stringify(`./${decodeURI(part)}`)};`] : [],
   );
-  return `${imports.join("\n")}\nexport default ${parts.map((part, at) => (at % 2 ? `picture${at}` : JSON.stringify(part))).join(" + ")};`;
+  const expressions = parts.map((part, index) =>
+    index % 2 ? `picture${index}` : JSON.stringify(part),
+  );
+  return `${imports.join("\n")}\nexport default ${expressions.join(" + ")};`;
 }
 
-export const manual = (): Plugin => ({
+export const manualPlugin = (): Plugin => ({
   name: "manual",
   transform(text, id) {
-    const [, file, isOutline] = PAGE.exec(id) ?? [];
+    const [, file, isOutline] = DOCS_MODULE_PATTERN.exec(id) ?? [];
     if (!file) return null;
-    const { outline, html } = render(file, text);
+
+    const { outline, html } = renderPage(file, text);
+
     return {
       code: isOutline ? `export default ${JSON.stringify(outline)};` : pageModule(html),
       map: null,

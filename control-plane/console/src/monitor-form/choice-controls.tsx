@@ -1,32 +1,32 @@
-// Controls with fixed choices.
+// Checkbox and select controls for the monitor form.
 import type { JSX } from "preact";
 import { Field } from "../parts/form";
-import { type ControlProps, Group } from "./control";
+import { type ControlProps, ControlGroup } from "./control";
 
-export const Switch = ({ option, value, problems, change }: ControlProps): JSX.Element => (
-  <Group subject={option.label} rule={Object.values(problems)[0]} hint={option.hint}>
+export const CheckboxControl = ({ field, value, problems, change }: ControlProps): JSX.Element => (
+  <ControlGroup errorLabel={field.label} error={Object.values(problems)[0]} hint={field.hint}>
     <label>
       <input
         type="checkbox"
-        checked={Boolean(value ?? option.usual)}
+        checked={Boolean(value ?? field.defaultValue)}
         onChange={(event) => change(event.currentTarget.checked)}
       />{" "}
-      {option.label}
+      {field.label}
     </label>
-  </Group>
+  </ControlGroup>
 );
 
-export function Select({
-  option: { at, label, hint, usual, choices = [] },
+export function SelectControl({
+  field: { path, label, hint, defaultValue, choices = [] },
   value,
   problems,
   change,
 }: ControlProps): JSX.Element {
   return (
-    <Field label={label} name={at} problems={problems} hint={hint}>
+    <Field label={label} name={path} problems={problems} hint={hint}>
       <select
         aria-label={label}
-        value={String(value ?? usual ?? "")}
+        value={String(value ?? defaultValue ?? "")}
         onChange={(event) => change(choices[event.currentTarget.selectedIndex]?.[0])}
       >
         {choices.map(([choice, text]) => (
@@ -39,29 +39,35 @@ export function Select({
   );
 }
 
-export function Several({
-  option: { label, hint, choices = [] },
+export function MultiSelectControl({
+  field: { label, hint, choices = [] },
   value,
   problems,
   change,
 }: ControlProps): JSX.Element {
-  const chosen: unknown[] = [value ?? []].flat();
+  const selected: unknown[] = [value ?? []].flat();
+
   const toggle = (choice: unknown): void =>
-    change(chosen.includes(choice) ? chosen.filter((one) => one !== choice) : [...chosen, choice]);
+    change(
+      selected.includes(choice)
+        ? selected.filter((existing) => existing !== choice)
+        : [...selected, choice],
+    );
+
   return (
-    <Group label={label} rule={Object.values(problems)[0]} hint={hint}>
+    <ControlGroup label={label} error={Object.values(problems)[0]} hint={hint}>
       <fieldset class="checks" aria-label={label}>
         {choices.map(([choice, text]) => (
           <label key={text}>
             <input
               type="checkbox"
-              checked={chosen.includes(choice)}
+              checked={selected.includes(choice)}
               onChange={() => toggle(choice)}
             />{" "}
             {text}
           </label>
         ))}
       </fieldset>
-    </Group>
+    </ControlGroup>
   );
 }

@@ -1,4 +1,5 @@
-// CodeMirror for bodies and JSON. In a shadow root it adopts its style sheets, which the Content-Security-Policy allows.
+// A CodeMirror editor for request bodies and JSON. It is mounted in a shadow root, where CodeMirror
+// uses adopted style sheets, because the Content Security Policy blocks inline styles.
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import {
@@ -13,7 +14,7 @@ import { tags } from "@lezer/highlight";
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 
-const SHARED = [
+const BASE_EXTENSIONS = [
   json(),
   history(),
   bracketMatching(),
@@ -45,24 +46,28 @@ interface CodeEditorProps {
 export function CodeEditor(props: CodeEditorProps): JSX.Element {
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | null>(null);
-  const change = useRef(props.change);
-  change.current = props.change;
+  const onChangeRef = useRef(props.change);
+  onChangeRef.current = props.change;
+
   useLayoutEffect(() => {
     if (view.current?.state.sliceDoc() === props.value) return;
+
     const extensions = [
-      SHARED,
-      // A multipart body needs its line ends.
+      BASE_EXTENSIONS,
+      // Preserve CRLF line endings, which multipart bodies require.
       props.value.includes("\r\n") ? EditorState.lineSeparator.of("\r\n") : [],
       placeholder(props.placeholder ?? ""),
       EditorView.contentAttributes.of({ "aria-label": props.label, tabindex: "0" }),
       EditorView.updateListener.of(
-        (update) => update.docChanged && change.current(update.state.sliceDoc()),
+        (update) => update.docChanged && onChangeRef.current(update.state.sliceDoc()),
       ),
     ];
     view.current ??= new EditorView({ parent: host.current?.attachShadow({ mode: "open" }) });
     view.current.setState(EditorState.create({ doc: props.value, extensions }));
   }, [props.value, props.label, props.placeholder]);
+
   useLayoutEffect(() => () => view.current?.destroy(), []);
-  // Outside of the shadow root, typed letters would look like shortcuts.
+
+  // Stop key presses in the editor from triggering the console's keyboard shortcuts.
   return <div ref={host} role="none" onKeyDown={(event) => event.stopPropagation()} />;
 }

@@ -1,45 +1,45 @@
-// What all controls of the form share.
+// The props and layout shared by the monitor form's controls.
 import type { ComponentChildren, JSX } from "preact";
-import { ruleSentence } from "../errors";
+import { formatFieldError } from "../errors";
 import { Hint, type Problems } from "../parts/form";
-import { useReveal } from "../parts/scroll-to-error";
-import type { Option, Scope } from "./field";
+import { useScrollToError } from "../parts/scroll-to-error";
+import type { FieldDefinition, FormValues } from "./field";
 
 export interface ControlProps {
-  option: Option;
-  scope: Scope;
+  field: FieldDefinition;
+  values: FormValues;
   value: unknown;
-  /** Only those of this field. */
+  /** Validation errors for this field only. */
   problems: Problems;
   change: (value: unknown) => void;
 }
 
-interface GroupProps {
+interface ControlGroupProps {
   label?: string;
-  rule?: string;
+  error?: string;
   hint?: string;
   example?: string;
-  /** Names the field in its error, if it shows no label. */
-  subject?: string;
+  /** The field name to use in error messages. Defaults to `label`. */
+  errorLabel?: string;
   children?: ComponentChildren;
 }
 
 /** Like `Field`, for controls that have labels of their own. */
-export function Group({
+export function ControlGroup({
   label,
-  rule,
+  error,
   hint,
   example,
-  subject = label ?? "",
+  errorLabel = label ?? "",
   children,
-}: GroupProps): JSX.Element {
+}: ControlGroupProps): JSX.Element {
   return (
-    <div ref={useReveal<HTMLDivElement>(rule)} class={rule ? "field refused" : "field"}>
+    <div ref={useScrollToError<HTMLDivElement>(error)} class={error ? "field refused" : "field"}>
       {label && <span class="label">{label}</span>}
       {children}
-      {rule ? (
+      {error ? (
         <span class="rule" role="alert">
-          {ruleSentence(subject, rule)}
+          {formatFieldError(errorLabel, error)}
         </span>
       ) : (
         <Hint text={hint} example={example} />

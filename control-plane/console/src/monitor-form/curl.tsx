@@ -1,23 +1,25 @@
-// Fills the form of a new monitor from a pasted curl command. The control plane reads the command.
+// Fills in the monitor form from a curl command, which the control plane parses.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { Action, Field } from "../parts/form";
-import type { Spec } from "./field";
+import type { MonitorDraft } from "./field";
 
-interface FromCurlProps {
-  spec: Spec;
-  change: (part: Partial<Spec>) => void;
+interface CurlImportProps {
+  spec: MonitorDraft;
+  change: (changes: Partial<MonitorDraft>) => void;
 }
 
-export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
+export function CurlImport({ spec, change }: CurlImportProps): JSX.Element {
   const [command, setCommand] = useState("");
-  const [leftOut, setLeftOut] = useState<string[] | null>(null);
-  const fill = async (): Promise<void> => {
-    setLeftOut(null);
+  const [skippedOptions, setSkippedOptions] = useState<string[] | null>(null);
+
+  const importCommand = async (): Promise<void> => {
+    setSkippedOptions(null);
     const { monitor, left_out } = await answer(api.POST("/imports/curl", { body: { command } }));
-    // Only the request changes. Labels, regions and channels stay as they were typed.
-    const { target, http, network, timeout, enabled } = monitor as Spec;
+
+    // Replace only the request settings, and keep the labels, regions and channels.
+    const { target, http, network, timeout, enabled } = monitor as MonitorDraft;
     change({
       name: spec.name || monitor.name,
       target,
@@ -26,8 +28,9 @@ export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
       timeout: timeout ?? spec.timeout,
       enabled,
     });
-    setLeftOut(left_out);
+    setSkippedOptions(left_out);
   };
+
   return (
     <details class="more">
       <summary>Import from a curl command</summary>
@@ -43,14 +46,14 @@ export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
           onInput={(event) => setCommand(event.currentTarget.value)}
         />
       </Field>
-      <Action act={fill} disabled={command.trim() === ""}>
+      <Action act={importCommand} disabled={command.trim() === ""}>
         Import command
       </Action>
-      {leftOut && (
+      {skippedOptions && (
         <div class="hint" role="status">
           <p>Command imported. Review the settings below.</p>
-          {leftOut.map((what) => (
-            <p key={what}>Not imported: {what}</p>
+          {skippedOptions.map((option) => (
+            <p key={option}>Not imported: {option}</p>
           ))}
         </div>
       )}

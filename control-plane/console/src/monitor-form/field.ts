@@ -1,18 +1,18 @@
-// A field of the monitor's form, as data. To add one, write a line in a table of `fields/`.
+// Declarative field definitions for the monitor form. To add a field, edit a list in `fields/`.
 import type { Kind, MonitorSpec } from "../api/types";
 
-/** A monitor while it is typed. */
-export type Spec = Partial<MonitorSpec>;
-/** A monitor, or a part of one such as a step. */
-export type Scope = Record<string, unknown>;
+/** A monitor that is being edited, and so may be incomplete. */
+export type MonitorDraft = Partial<MonitorSpec>;
+/** The object that a field edits: either the monitor or one of its steps. */
+export type FormValues = Record<string, unknown>;
 export type Choice = readonly [value: unknown, label: string];
 
-/** Controls with one text. `word` loses its outer spaces, and `escaped` writes a line end as \r\n. */
-export type TextShape =
+/** Text controls. `trimmed` trims whitespace, and `escaped` accepts escapes such as `\r\n`. */
+export type TextControlType =
   | "text"
-  | "word"
+  | "trimmed"
   | "number"
-  | "share"
+  | "percentage"
   | "list"
   | "escaped"
   | "secret"
@@ -21,109 +21,133 @@ export type TextShape =
   | "code"
   | "json"
   | "expression";
-export type RowShape = "rows" | "pairs" | "headers";
-export type Shape =
-  | TextShape
-  | RowShape
-  | "yes"
-  | "choice"
-  | "several"
+
+export type RowControlType = "rows" | "pairs" | "headers";
+
+export type ControlType =
+  | TextControlType
+  | RowControlType
+  | "checkbox"
+  | "select"
+  | "multiselect"
   | "labels"
   | "channels"
   | "monitors"
   | "regions"
   | "steps";
 
-export interface Option {
-  /** The API's field, from the scope on. */
-  at: string;
+export interface FieldDefinition {
+  /** The dot-separated path of the API field, such as `http.method`. */
+  path: string;
   label: string;
-  /** By default `word`. */
-  as?: Shape;
-  /** By default all kinds. */
+  /** Defaults to `trimmed`. */
+  control?: ControlType;
+  /** The check types that support this field. Defaults to all types. */
   kinds?: readonly Kind[];
-  /** What the API takes if the field is empty. */
-  usual?: unknown;
-  /** Says in words what applies if the field is empty, where `usual` has no value for that. */
-  empty?: string;
+  /** The value that the API uses if the field is left empty. */
+  defaultValue?: unknown;
+  /** Describes the default when it isn't a plain value, such as "No delay". */
+  placeholder?: string;
   example?: unknown;
   hint?: string;
   choices?: readonly Choice[];
   isWide?: boolean;
-  /** The API needs the field, even if it is empty. */
+  /** If true, an empty field is sent as an empty string instead of being omitted. */
   isRequired?: boolean;
-  /** Whether other fields give it a meaning. */
-  when?: (scope: Scope) => boolean;
-  /** Other fields of the API that `get` and `set` stand for. */
-  also?: string[];
-  get?: (scope: Scope) => unknown;
-  set?: (scope: Scope, value: unknown) => Scope;
-  /** What the typed text means, shown when the field loses the focus. */
-  complete?: (text: string) => string;
-  /** What an empty field stands for, if that depends on others. */
-  suggest?: (scope: Scope) => string;
-  steps?: { sections: Section[]; most: number; fresh: (steps: unknown[]) => unknown };
+  /** Shows the field conditionally, based on the values of other fields. */
+  isVisible?: (values: FormValues) => boolean;
+  /** Additional API fields that `get` and `set` read or write. */
+  otherPaths?: string[];
+  get?: (values: FormValues) => unknown;
+  set?: (values: FormValues, value: unknown) => FormValues;
+  /** Rewrites the input when the field loses focus, for example to add `https://`. */
+  normalise?: (text: string) => string;
+  /** Computes a suggested value from other fields, which is shown as the placeholder. */
+  suggest?: (values: FormValues) => string;
+  steps?: { sections: FormSection[]; maxSteps: number; createStep: (steps: unknown[]) => unknown };
 }
 
-export interface Section {
+export interface FormSection {
   title: string;
-  /** Closed while all its fields have their defaults. */
-  isFolded?: boolean;
-  options: Option[];
+  /** If true, the section starts collapsed unless one of its fields has a custom value. */
+  isCollapsible?: boolean;
+  fields: FieldDefinition[];
 }
 
-/** The words of an enumeration of the API, with labels for those that need one. */
-export const choicesOf = (
-  words: readonly string[],
+/** Converts enum values into choices. A value without a label is displayed as is. */
+export const toChoices = (
+  values: readonly string[],
   labels: Record<string, string> = {},
-): Choice[] => words.map((word) => [word, labels[word] ?? word]);
+): Choice[] => values.map((value) => [value, labels[value] ?? value]);
 
-export const only = (kinds: readonly Kind[], options: Option[]): Option[] =>
-  options.map((option) => ({ kinds, ...option }));
+export const forKinds = (kinds: readonly Kind[], fields: FieldDefinition[]): FieldDefinition[] =>
+  fields.map((field) => ({ kinds, ...field }));
 
-export const isSame = (one: unknown, other: unknown): boolean =>
-  JSON.stringify(one ?? null) === JSON.stringify(other ?? null);
+export const isJsonEqual = (a: unknown, b: unknown): boolean =>
+  JSON.stringify(a ?? null) === JSON.stringify(b ?? null);
 
-export const isScope = (value: unknown): value is Scope =>
+export const isObject = (value: unknown): value is FormValues =>
   typeof value === "object" && value !== null;
 
-export const valueAt = (scope: unknown, at: string): unknown =>
-  at.split(".").reduce((inner, name) => (isScope(inner) ? inner[name] : undefined), scope) ??
+export const valueAt = (values: unknown, path: string): unknown =>
+  path.split(".").reduce((child, name) => (isObject(child) ? child[name] : undefined), values) ??
   undefined;
 
-/** A copy with another value there, or without the field. */
-export function withValue(scope: Scope, at: string, value: unknown): Scope {
-  if (value === undefined && valueAt(scope, at) === undefined) return scope;
-  const [name = "", ...rest] = at.split(".");
-  const { [name]: inner, ...others } = scope;
-  const next =
-    rest.length === 0 ? value : withValue(isScope(inner) ? inner : {}, rest.join("."), value);
-  return next === undefined ? others : { ...scope, [name]: next };
+/** Returns a copy with `value` set at `path`. An undefined value removes the field. */
+export function withValue(values: FormValues, path: string, value: unknown): FormValues {
+  if (value === undefined && valueAt(values, path) === undefined) return values;
+
+  const [name = "", ...rest] = path.split(".");
+  const { [name]: child, ...siblings } = values;
+  const updatedChild =
+    rest.length === 0 ? value : withValue(isObject(child) ? child : {}, rest.join("."), value);
+  return updatedChild === undefined ? siblings : { ...values, [name]: updatedChild };
 }
 
-export const getOption = (scope: Scope, option: Option): unknown =>
-  option.get ? option.get(scope) : valueAt(scope, option.at);
+export const getFieldValue = (values: FormValues, field: FieldDefinition): unknown =>
+  field.get ? field.get(values) : valueAt(values, field.path);
 
-export const setOption = (scope: Scope, option: Option, value: unknown): Scope =>
-  option.set
-    ? option.set(scope, value)
-    : withValue(scope, option.at, value ?? (option.isRequired ? "" : undefined));
+export const setFieldValue = (
+  values: FormValues,
+  field: FieldDefinition,
+  value: unknown,
+): FormValues =>
+  field.set
+    ? field.set(values, value)
+    : withValue(values, field.path, value ?? (field.isRequired ? "" : undefined));
 
-/** Whether the field has something else than its default. */
-export function isUsed(scope: Scope, option: Option): boolean {
-  const value = getOption(scope, option);
-  const isEmpty = value === undefined || (isScope(value) && Object.keys(value).length === 0);
-  return !isEmpty && !isSame(value, option.as === "yes" ? Boolean(option.usual) : option.usual);
+/** Whether the field is set to something other than its default. */
+export function hasCustomValue(values: FormValues, field: FieldDefinition): boolean {
+  const value = getFieldValue(values, field);
+  const isEmpty = value === undefined || (isObject(value) && Object.keys(value).length === 0);
+
+  return (
+    !isEmpty &&
+    !isJsonEqual(
+      value,
+      field.control === "checkbox" ? Boolean(field.defaultValue) : field.defaultValue,
+    )
+  );
 }
 
-export const isOf = (option: Option, kind: Kind): boolean => option.kinds?.includes(kind) ?? true;
+export const appliesToKind = (field: FieldDefinition, kind: Kind): boolean =>
+  field.kinds?.includes(kind) ?? true;
 
-/** A field with a value stays in sight, so that the API never refuses something hidden. */
-export const shownOptions = (sections: Section[], kind: Kind, scope: Scope): Option[] =>
+/** Fields with a custom value are always visible, so that the user can fix validation errors. */
+export const visibleFields = (
+  sections: FormSection[],
+  kind: Kind,
+  values: FormValues,
+): FieldDefinition[] =>
   sections
-    .flatMap(({ options }) => options)
+    .flatMap(({ fields }) => fields)
     .filter(
-      (option) => isOf(option, kind) && ((option.when?.(scope) ?? true) || isUsed(scope, option)),
+      (field) =>
+        appliesToKind(field, kind) &&
+        ((field.isVisible?.(values) ?? true) || hasCustomValue(values, field)),
     );
 
-export const fieldsOf = ({ at, also = [] }: Option): string[] => [at, ...also];
+export const fieldPaths = ({ path, otherPaths = [] }: FieldDefinition): string[] => [
+  path,
+  ...otherPaths,
+];

@@ -1,31 +1,32 @@
-// Turns what people ordinarily type into what the API takes.
+// Normalises user input in the monitor form, and suggests monitor names.
 import type { Kind } from "../api/types";
-import { type Scope, type Spec, valueAt, withValue } from "./field";
+import { type FormValues, type MonitorDraft, valueAt, withValue } from "./field";
 
-const NAME_LENGTH = 63;
-const JSON_TYPE = "application/json";
+const MAX_NAME_LENGTH = 63;
+const JSON_CONTENT_TYPE = "application/json";
 
-/** Adds the secure scheme to a URL without one, unless its port is a usual one for plain HTTP. */
-export function withScheme(url: string, plain = "http"): string {
+/** Adds a missing URL scheme. Uses TLS unless the port is 80 or 8080. */
+export function withScheme(url: string, baseScheme = "http"): string {
   if (url === "" || /^((https?|wss?):|[a-z][\w+.-]*:\/\/|\{\{)/i.test(url)) return url;
-  return `${plain}${/^[^/]*:(80|8080)(\/|$)/.test(url) ? "" : "s"}://${url}`;
+  return `${baseScheme}${/^[^/]*:(80|8080)(\/|$)/.test(url) ? "" : "s"}://${url}`;
 }
 
-/** A target that the API accepts stays as it is. */
-export function wholeTarget(kind: Kind, target: string): string {
+/** Converts a target into the format that the check type expects. Valid targets are unchanged. */
+export function normaliseTarget(kind: Kind, target: string): string {
   if (kind === "heartbeat" || target === "") return target;
   if (kind === "http" || kind === "flow") return withScheme(target);
   if (kind === "websocket") return withScheme(target, "ws");
   if (/^https?:\/\//i.test(target) && URL.canParse(target)) {
     const { hostname, port, protocol } = new URL(target);
-    if (kind === "tcp" || kind === "tls")
+    if (kind === "tcp" || kind === "tls") {
       return `${hostname}:${port || (protocol === "http:" && kind === "tcp" ? 80 : 443)}`;
+    }
     if (kind === "icmp" || kind === "dns" || kind === "domain") return hostname;
   }
   return kind === "tls" && /^([^:/]+|\[.*\])$/.test(target) ? `${target}:443` : target;
 }
 
-const nameFrom = (text: string): string =>
+const toMonitorName = (text: string): string =>
   (
     text
       .normalize("NFKD")
@@ -35,15 +36,15 @@ const nameFrom = (text: string): string =>
       .match(/[a-z0-9]+/g) ?? []
   )
     .join("-")
-    .slice(0, NAME_LENGTH)
+    .slice(0, MAX_NAME_LENGTH)
     .replace(/-$/, "");
 
 const IP_OR_LOCALHOST = /^([\d.]+|\[.*\]|localhost)$/;
 const API_PREFIX = /^(api|v\d+)?$/;
 const HEALTH_ENDPOINT = /^(health(z|-?check)?|(live|ready)z?|status|ping|up)$/;
 const PLAIN_WORDS = /^[a-z]{2,14}([-_][a-z]{2,14})?$/;
-/** A login whose password may contain `/` or `#`. The text after the colon must not be a port. */
-const PASTED_LOGIN = /^[^:/?#@[]*:(?!\d*[/?#])[^@]*@/;
+/** Matches `user:password@`, even if the password contains `/` or `#`, but not `host:port`. */
+const URL_CREDENTIALS = /^[^:/?#@[]*:(?!\d*[/?#])[^@]*@/;
 const URL_KINDS: Kind[] = ["http", "flow", "websocket"];
 
 /** Splits a URL or `host:port`. Credentials and the query string are dropped. */
@@ -51,9 +52,10 @@ export function splitTarget(target: string): { host: string; port: string; segme
   const [authority = "", ...segments] = target
     .trim()
     .replace(/^\w+:\/\//, "")
-    .replace(PASTED_LOGIN, "")
+    .replace(URL_CREDENTIALS, "")
     .replace(/[?#].*/, "")
     .split("/");
+
   const [, host = "", port = ""] = /^(?:.*@)?(?:www\.)?(.*?)(?::(\d+))?$/.exec(authority) ?? [];
   return { host, port, segments };
 }
@@ -83,28 +85,31 @@ function describeTarget(kind: Kind, target: string): string {
   return `${host} ${kind === "icmp" ? "ping" : kind}`;
 }
 
-export const suggestedName = ({ title, kind = "http", target = "" }: Spec): string =>
-  nameFrom(title ?? "") || nameFrom(describeTarget(kind, target));
+export const suggestedName = ({ title, kind = "http", target = "" }: MonitorDraft): string =>
+  toMonitorName(title ?? "") || toMonitorName(describeTarget(kind, target));
 
 /** Adds -2, -3 and so on until the name is free. */
-export function freeName(wanted: string, taken: ReadonlySet<string>): string {
-  let name = wanted;
-  for (let number = 2; taken.has(name); number += 1)
-    name = `${wanted.slice(0, NAME_LENGTH - `-${number}`.length).replace(/-$/, "")}-${number}`;
+export function uniqueName(baseName: string, existingNames: ReadonlySet<string>): string {
+  let name = baseName;
+  for (let suffix = 2; existingNames.has(name); suffix += 1) {
+    name = `${baseName.slice(0, MAX_NAME_LENGTH - `-${suffix}`.length).replace(/-$/, "")}-${suffix}`;
+  }
   return name;
 }
 
-const isJson = (body: unknown): boolean =>
+const looksLikeJson = (body: unknown): boolean =>
   typeof body === "string" && /^\s*(\[|\{(?!\{))/.test(body);
 
-/** The header follows when a body becomes JSON, or stops being JSON. A type of your own stays. */
-export function withBody(spec: Scope, body: unknown): Scope {
-  const next = withValue(spec, "http.body", body);
-  if (isJson(body) === isJson(valueAt(spec, "http.body"))) return next;
-  const [name, type] = Object.entries(valueAt(spec, "http.headers") ?? {}).find(
+/** Sets the body, and adds or removes the JSON `Content-Type` to match. Keeps a custom type. */
+export function withBody(spec: FormValues, body: unknown): FormValues {
+  const updated = withValue(spec, "http.body", body);
+  if (looksLikeJson(body) === looksLikeJson(valueAt(spec, "http.body"))) return updated;
+
+  const [name, contentType] = Object.entries(valueAt(spec, "http.headers") ?? {}).find(
     ([name]) => name.toLowerCase() === "content-type",
-  ) ?? ["Content-Type", JSON_TYPE];
-  return type === JSON_TYPE
-    ? withValue(next, `http.headers.${name}`, isJson(body) ? type : undefined)
-    : next;
+  ) ?? ["Content-Type", JSON_CONTENT_TYPE];
+
+  return contentType === JSON_CONTENT_TYPE
+    ? withValue(updated, `http.headers.${name}`, looksLikeJson(body) ? contentType : undefined)
+    : updated;
 }

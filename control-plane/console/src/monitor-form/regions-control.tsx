@@ -1,63 +1,74 @@
-// The regions of a monitor, and its quorum in a sentence.
+// The monitor form's region selector and quorum summary.
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { useAll } from "../api/load";
 import { mayUse } from "../api/me";
 import { href } from "../routes";
 import { plural } from "../time";
-import { Several } from "./choice-controls";
+import { MultiSelectControl } from "./choice-controls";
 import type { ControlProps } from "./control";
-import { type Spec, choicesOf } from "./field";
+import { type MonitorDraft, toChoices } from "./field";
 
-/** `open` are the regions that `*` stands for. */
-function useRegions({ regions }: Spec): { all: string[]; open: string[]; chosen: string[] } {
-  const known = useAll("/regions").data ?? [];
-  const present = live.value?.regions ?? [];
-  const open = present.filter(
-    (name) => !known.some((region) => region.name === name && region.private),
+/** Expands the `*` wildcard to all public regions. */
+function useRegions({ regions }: MonitorDraft): {
+  available: string[];
+  publicRegions: string[];
+  selected: string[];
+} {
+  const regionDetails = useAll("/regions").data ?? [];
+  const regionNames = live.value?.regions ?? [];
+  const publicRegions = regionNames.filter(
+    (name) => !regionDetails.some((region) => region.name === name && region.private),
   );
-  const chosen = !regions || regions.includes("*") ? open : [regions].flat();
-  const usable = present.filter(
-    (name) => open.includes(name) || mayUse(known.find((region) => region.name === name)?.team),
+  const selected = !regions || regions.includes("*") ? publicRegions : [regions].flat();
+  const usable = regionNames.filter(
+    (name) =>
+      publicRegions.includes(name) ||
+      mayUse(regionDetails.find((region) => region.name === name)?.team),
   );
-  return { all: [...new Set([...usable, ...chosen])], open, chosen };
+
+  return { available: [...new Set([...usable, ...selected])], publicRegions, selected };
 }
 
-export function Regions(props: ControlProps): JSX.Element | null {
-  const { all, open, chosen } = useRegions(props.scope);
+export function RegionsControl(props: ControlProps): JSX.Element | null {
+  const { available, publicRegions, selected } = useRegions(props.values);
   if (!live.value) return null;
-  if (all.length === 0)
+  if (available.length === 0) {
     return (
       <p class="hint">
         No regions yet. <a href={href("/regions")}>Install an agent to add a region</a>.
       </p>
     );
-  const change = (ticked: unknown): void => {
-    const next = all.filter((name) => (ticked as string[]).includes(name));
-    props.change(next.join() === open.join() ? ["*"] : next);
+  }
+
+  const handleChange = (checkedNames: unknown): void => {
+    const names = available.filter((name) => (checkedNames as string[]).includes(name));
+    props.change(names.join() === publicRegions.join() ? ["*"] : names);
   };
+
   return (
-    <Several
+    <MultiSelectControl
       {...props}
-      option={{ ...props.option, choices: choicesOf(all) }}
-      value={chosen}
-      change={change}
+      field={{ ...props.field, choices: toChoices(available) }}
+      value={selected}
+      change={handleChange}
     />
   );
 }
 
-export function QuorumNote({ spec }: { spec: Spec }): JSX.Element | null {
-  const count = useRegions(spec).chosen.length;
+export function QuorumNote({ spec }: { spec: MonitorDraft }): JSX.Element | null {
+  const regionCount = useRegions(spec).selected.length;
   const quorum = spec.policy?.quorum ?? "majority";
-  const needed =
+  const quorumSize =
     typeof quorum === "object"
       ? quorum.count
-      : { any: 1, majority: Math.floor(count / 2) + 1, all: count }[quorum];
-  if (count === 0 || !needed) return null;
+      : { any: 1, majority: Math.floor(regionCount / 2) + 1, all: regionCount }[quorum];
+  if (regionCount === 0 || !quorumSize) return null;
+
   return (
     <p class="hint">
-      Down when {needed} of {plural(count, "region")} {needed === 1 ? "fails" : "fail"}{" "}
-      {plural(spec.policy?.fail_after ?? 2, "time")} in a row.
+      Down when {quorumSize} of {plural(regionCount, "region")}{" "}
+      {quorumSize === 1 ? "fails" : "fail"} {plural(spec.policy?.fail_after ?? 2, "time")} in a row.
     </p>
   );
 }

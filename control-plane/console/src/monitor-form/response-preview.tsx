@@ -1,58 +1,63 @@
-// The answers that "Try now" got. A click on a value makes an assertion.
+// Shows the responses from a test run. Clicking a value adds an assertion for it.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Check, PreviewAnswer } from "../api/types";
-import { type Spec, isSame, valueAt } from "./field";
+import { type MonitorDraft, isJsonEqual, valueAt } from "./field";
 import {
-  type Value,
+  type ResponseValue,
   bodyValues,
-  factValues,
+  detailValues,
   headerValues,
-  ownerOf,
-  takenName,
+  stepOrMonitor,
+  uniqueVariableName,
   textValues,
-  withOwner,
+  withStepOrMonitorValue,
 } from "./response-values";
 
 const MAX_VALUES = 50;
 
-interface MonitorProps {
-  spec: Spec;
-  change: (spec: Spec) => void;
+interface MonitorDraftProps {
+  spec: MonitorDraft;
+  change: (spec: MonitorDraft) => void;
 }
 
-export function Answers({
+export function ResponsePreview({
   check: { preview, items },
-  ...monitor
-}: MonitorProps & { check: Check }): JSX.Element | null {
-  const [first] = items;
-  const facts = monitor.spec.kind === "flow" ? [] : factValues(first?.details);
-  if (!preview && facts.length === 0) return null;
+  ...draftProps
+}: MonitorDraftProps & { check: Check }): JSX.Element | null {
+  const [firstResult] = items;
+  const details = draftProps.spec.kind === "flow" ? [] : detailValues(firstResult?.details);
+  if (!preview && details.length === 0) return null;
+
   return (
     <div class="answers">
-      <h3>Response in {preview?.region ?? first?.region}</h3>
+      <h3>Response in {preview?.region ?? firstResult?.region}</h3>
       <p class="hint">
         Click a value to add an assertion. Secrets and extracted values are shown as ***.
       </p>
       {preview ? (
-        preview.answers.map((answer) => <Answer key={answer.step} answer={answer} {...monitor} />)
+        preview.answers.map((response) => (
+          <HttpResponse key={response.step} response={response} {...draftProps} />
+        ))
       ) : (
-        <Values values={facts} {...monitor} />
+        <ValueList values={details} {...draftProps} />
       )}
     </div>
   );
 }
 
-function Answer({
-  answer: { step, status, headers, body, truncated },
-  ...monitor
-}: MonitorProps & { answer: PreviewAnswer }): JSX.Element | null {
-  const { spec, change } = monitor;
-  const owner = ownerOf(spec, step);
-  if (!owner) return null;
-  const at = step ? "status" : "expect.status";
-  const isExpected = isSame(valueAt(owner, at), [String(status)]);
+function HttpResponse({
+  response: { step, status, headers, body, truncated },
+  ...draftProps
+}: MonitorDraftProps & { response: PreviewAnswer }): JSX.Element | null {
+  const { spec, change } = draftProps;
+  const stepSpec = stepOrMonitor(spec, step);
+  if (!stepSpec) return null;
+
+  const statusPath = step ? "status" : "expect.status";
+  const isExpected = isJsonEqual(valueAt(stepSpec, statusPath), [String(status)]);
   const values = bodyValues(body ?? "");
+
   return (
     <fieldset class="answer" aria-label={step ? `Response to ${step}` : "Response"}>
       <p>
@@ -63,7 +68,14 @@ function Answer({
           title="Expect this status"
           aria-pressed={isExpected}
           onClick={() =>
-            change(withOwner(spec, step, at, isExpected ? undefined : [String(status)]))
+            change(
+              withStepOrMonitorValue(
+                spec,
+                step,
+                statusPath,
+                isExpected ? undefined : [String(status)],
+              ),
+            )
           }
         >
           {status}
@@ -75,23 +87,23 @@ function Answer({
         </p>
       )}
       {values ? (
-        <Values values={values} step={step} {...monitor} />
+        <ValueList values={values} step={step} {...draftProps} />
       ) : (
-        body && <Text body={body} step={step} {...monitor} />
+        body && <TextBody body={body} step={step} {...draftProps} />
       )}
       {body && truncated && <p class="hint">The response body was truncated.</p>}
       <details>
         <summary>Headers</summary>
-        <Values values={headerValues(headers)} step={step} {...monitor} />
+        <ValueList values={headerValues(headers)} step={step} {...draftProps} />
       </details>
     </fieldset>
   );
 }
 
-function Text({
+function TextBody({
   body,
-  ...owner
-}: MonitorProps & { body: string; step?: string | null }): JSX.Element {
+  ...draftProps
+}: MonitorDraftProps & { body: string; step?: string | null }): JSX.Element {
   const [selected, setSelected] = useState("");
   return (
     <>
@@ -105,7 +117,7 @@ function Text({
         }
       />
       {selected.trim() ? (
-        <Values values={textValues(selected)} {...owner} />
+        <ValueList values={textValues(selected)} {...draftProps} />
       ) : (
         <p class="hint">Select text to add an assertion.</p>
       )}
@@ -113,30 +125,33 @@ function Text({
   );
 }
 
-function Values({
+function ValueList({
   values,
   step,
   spec,
   change,
-}: MonitorProps & { values: Value[]; step?: string | null }): JSX.Element {
+}: MonitorDraftProps & { values: ResponseValue[]; step?: string | null }): JSX.Element {
   const [filter, setFilter] = useState("");
-  const owner = ownerOf(spec, step);
-  const asserted = [owner?.assert ?? []].flat();
-  const taken = Object.entries(valueAt(owner, "take") ?? {});
-  const toggle = (assertion: string): void =>
+  const stepSpec = stepOrMonitor(spec, step);
+  const assertions = [stepSpec?.assert ?? []].flat();
+  const variables = Object.entries(valueAt(stepSpec, "take") ?? {});
+
+  const toggleAssertion = (assertion: string): void =>
     change(
-      withOwner(
+      withStepOrMonitorValue(
         spec,
         step,
         "assert",
-        asserted.includes(assertion)
-          ? asserted.filter((one) => one !== assertion)
-          : [...asserted, assertion],
+        assertions.includes(assertion)
+          ? assertions.filter((existing) => existing !== assertion)
+          : [...assertions, assertion],
       ),
     );
-  const found = values.filter(({ label, text }) =>
+
+  const matchingValues = values.filter(({ label, text }) =>
     `${label} ${text}`.toLowerCase().includes(filter.trim().toLowerCase()),
   );
+
   return (
     <>
       {(filter || values.length > MAX_VALUES) && (
@@ -149,8 +164,8 @@ function Values({
         />
       )}
       <ul class="values">
-        {found.slice(0, MAX_VALUES).map(({ label, text, expression, assertion }) => {
-          const [name] = taken.find(([, source]) => source === expression) ?? [];
+        {matchingValues.slice(0, MAX_VALUES).map(({ label, text, expression, assertion }) => {
+          const [name] = variables.find(([, source]) => source === expression) ?? [];
           return (
             <li key={label}>
               <code>{label}</code>
@@ -159,8 +174,8 @@ function Values({
                   type="button"
                   class="value"
                   title={assertion}
-                  aria-pressed={asserted.includes(assertion)}
-                  onClick={() => toggle(assertion)}
+                  aria-pressed={assertions.includes(assertion)}
+                  onClick={() => toggleAssertion(assertion)}
                 >
                   {text}
                 </button>
@@ -177,7 +192,14 @@ function Values({
                     class="button small"
                     aria-label={`Extract ${label}`}
                     onClick={() =>
-                      change(withOwner(spec, step, `take.${takenName(spec, label)}`, expression))
+                      change(
+                        withStepOrMonitorValue(
+                          spec,
+                          step,
+                          `take.${uniqueVariableName(spec, label)}`,
+                          expression,
+                        ),
+                      )
                     }
                   >
                     Extract
@@ -187,8 +209,10 @@ function Values({
           );
         })}
       </ul>
-      {found.length > MAX_VALUES && (
-        <p class="hint">{found.length - MAX_VALUES} more not shown. Search to find a value.</p>
+      {matchingValues.length > MAX_VALUES && (
+        <p class="hint">
+          {matchingValues.length - MAX_VALUES} more not shown. Search to find a value.
+        </p>
       )}
     </>
   );

@@ -1,26 +1,28 @@
-// The values of an answer, and what a click on one adds to the monitor.
+// Extracts the values from a response, and generates an assertion for each.
 import type { AnswerHeader, Details, FlowStep } from "../api/types";
-import { type Scope, type Spec, isScope, valueAt, withValue } from "./field";
+import { type FormValues, type MonitorDraft, isObject, valueAt, withValue } from "./field";
 
-export interface Value {
-  /** Where it is, for people. */
+export interface ResponseValue {
+  /** The value's display name, such as a JSON path or header name. */
   label: string;
-  /** As in JSON. */
+  /** The value, formatted as JSON. */
   text: string;
-  /** Reads it. Absent if its name is hidden. */
+  /** The CEL expression that reads the value. Undefined if its path is redacted. */
   expression?: string;
-  /** Absent if the value is hidden, cut or too long. */
+  /** Undefined if the value is redacted, truncated or too long. */
   assertion?: string;
 }
 
-const MASK = "***";
+const REDACTION_MASK = "***";
 const MAX_ASSERTION_BYTES = 1024;
-const RESERVED =
+
+const CEL_RESERVED_WORDS =
   "as break const continue else false for function if import in let loop namespace null package return true var void while".split(
     " ",
   );
-/** Expressions, each with its place in the details of a result. */
-const FACTS = {
+
+/** Maps CEL expressions to paths in a check result's `details`. */
+const DETAIL_PATHS = {
   "dns.rcode": "dns.rcode",
   "certificate.subject": "tls.subject",
   "certificate.issuer": "tls.issuer",
@@ -34,35 +36,39 @@ const FACTS = {
   "icmp.received": "icmp.received",
 };
 
-function value(
+function responseValue(
   label: string,
   expression: string,
   text: string,
   assertion = `${expression} == ${text}`,
-): Value {
-  const isWhole =
-    !assertion.includes(MASK) &&
+): ResponseValue {
+  const canAssert =
+    !assertion.includes(REDACTION_MASK) &&
     !text.includes("…") &&
     new Blob([assertion]).size <= MAX_ASSERTION_BYTES;
   return {
     label,
     text,
-    expression: expression.includes(MASK) ? undefined : expression,
-    assertion: isWhole ? assertion : undefined,
+    expression: expression.includes(REDACTION_MASK) ? undefined : expression,
+    assertion: canAssert ? assertion : undefined,
   };
 }
 
-const member = (name: string): string =>
-  /^[a-z_]\w*$/i.test(name) && !RESERVED.includes(name) ? `.${name}` : `[${JSON.stringify(name)}]`;
+const memberAccessor = (name: string): string =>
+  /^[a-z_]\w*$/i.test(name) && !CEL_RESERVED_WORDS.includes(name)
+    ? `.${name}`
+    : `[${JSON.stringify(name)}]`;
 
-function leaves(json: unknown, path: string): Value[] {
-  const entries = isScope(json) ? Object.entries(json) : [];
-  if (entries.length > 0)
-    return entries.flatMap(([name, inner]) =>
-      leaves(inner, path + (Array.isArray(json) ? `[${name}]` : member(name))),
+function flattenJson(json: unknown, path: string): ResponseValue[] {
+  const entries = isObject(json) ? Object.entries(json) : [];
+  if (entries.length > 0) {
+    return entries.flatMap(([name, child]) =>
+      flattenJson(child, path + (Array.isArray(json) ? `[${name}]` : memberAccessor(name))),
     );
+  }
+
   return [
-    value(
+    responseValue(
       path.replace(/^\./, "") || "body",
       `response.json()${path}`,
       typeof json === "bigint" ? String(json) : JSON.stringify(json),
@@ -70,82 +76,99 @@ function leaves(json: unknown, path: string): Value[] {
   ];
 }
 
-/** A long id would be rounded as a number. */
-const exactly = (_name: string, parsed: unknown, context?: { source?: string }): unknown =>
+/** Parses integers as `BigInt`, so that large IDs don't lose precision. */
+const reviveBigInt = (_name: string, parsed: unknown, context?: { source?: string }): unknown =>
   /^-?\d+$/.test(context?.source ?? "") ? BigInt(context?.source ?? 0) : parsed;
 
 /** Null if the body is not JSON. */
-export function bodyValues(body: string): Value[] | null {
+export function bodyValues(body: string): ResponseValue[] | null {
   try {
-    return leaves(JSON.parse(body, exactly), "");
+    return flattenJson(JSON.parse(body, reviveBigInt), "");
   } catch {
     return null;
   }
 }
 
-export const headerValues = (headers: AnswerHeader[]): Value[] =>
-  [...Map.groupBy(headers, ({ name }) => name)].map(([name, all]) =>
-    value(
+export const headerValues = (headers: AnswerHeader[]): ResponseValue[] =>
+  [...Map.groupBy(headers, ({ name }) => name)].map(([name, occurrences]) =>
+    responseValue(
       name,
       `response.headers[${JSON.stringify(name)}]`,
-      JSON.stringify(all.map((one) => one.value).join(", ")),
+      JSON.stringify(occurrences.map((header) => header.value).join(", ")),
     ),
   );
 
-/** The first line of a selection, because a text area changes line ends. */
-export function textValues(selected: string): Value[] {
+/** Uses only the first selected line, because a textarea normalises line endings. */
+export function textValues(selected: string): ResponseValue[] {
   const text = JSON.stringify(selected.trim().split("\n")[0]);
   return [
     {
-      ...value("contains", "response.body", text, `response.body.contains(${text})`),
+      ...responseValue("contains", "response.body", text, `response.body.contains(${text})`),
       expression: undefined,
     },
   ];
 }
 
-/** What a check without an HTTP answer has found. */
-export function factValues(details: Details | null | undefined): Value[] {
-  const answers = (details?.dns?.answers ?? []).map((data, place) =>
-    value(`answer ${place + 1}`, "dns.answers", data, `${JSON.stringify(data)} in dns.answers`),
+/** Returns the values from a non-HTTP check, such as DNS answers or the TLS version. */
+export function detailValues(details: Details | null | undefined): ResponseValue[] {
+  const answers = (details?.dns?.answers ?? []).map((data, index) =>
+    responseValue(
+      `answer ${index + 1}`,
+      "dns.answers",
+      data,
+      `${JSON.stringify(data)} in dns.answers`,
+    ),
   );
-  const known = Object.entries(FACTS).filter(([, at]) => valueAt(details, at) !== undefined);
+
+  const availableDetails = Object.entries(DETAIL_PATHS).filter(
+    ([, path]) => valueAt(details, path) !== undefined,
+  );
+
   return [
     ...answers,
-    ...known.map(([name, at]) => value(name, name, JSON.stringify(valueAt(details, at)))),
+    ...availableDetails.map(([name, path]) =>
+      responseValue(name, name, JSON.stringify(valueAt(details, path))),
+    ),
   ];
 }
 
-/** The step with this name, or the monitor itself without a name. */
-export const ownerOf = (spec: Spec, step?: string | null): Spec | FlowStep | undefined =>
+/** Returns the named step, or the monitor if no step is specified. */
+export const stepOrMonitor = (
+  spec: MonitorDraft,
+  step?: string | null,
+): MonitorDraft | FlowStep | undefined =>
   step ? spec.flow?.steps?.find(({ name }) => name === step) : spec;
 
-export function withOwner(
-  spec: Spec,
+export function withStepOrMonitorValue(
+  spec: MonitorDraft,
   step: string | null | undefined,
-  at: string,
-  next: unknown,
-): Scope {
-  if (!step) return withValue(spec, at, next);
+  path: string,
+  value: unknown,
+): FormValues {
+  if (!step) return withValue(spec, path, value);
+
   return withValue(
     spec,
     "flow.steps",
-    spec.flow?.steps?.map((one) => (one.name === step ? withValue(one, at, next) : one)),
+    spec.flow?.steps?.map((candidate) =>
+      candidate.name === step ? withValue(candidate, path, value) : candidate,
+    ),
   );
 }
 
-/** A name for a taken value that no step and no built-in value has. */
-export function takenName(spec: Spec, label: string): string {
-  const used = [
+/** Derives a variable name from `label`, avoiding built-in and existing variables. */
+export function uniqueVariableName(spec: MonitorDraft, label: string): string {
+  const usedNames = [
     "uuid",
     "now",
     ...(spec.flow?.steps ?? []).flatMap(({ take }) => Object.keys(take ?? {})),
   ];
-  const word =
+  const baseName =
     label
       .replaceAll("-", "_")
       .match(/[a-z_]\w*/gi)
       ?.at(-1) ?? "value";
-  let name = word;
-  for (let number = 2; used.includes(name); number += 1) name = `${word}_${number}`;
+  let name = baseName;
+  for (let suffix = 2; usedNames.includes(name); suffix += 1) name = `${baseName}_${suffix}`;
   return name;
 }

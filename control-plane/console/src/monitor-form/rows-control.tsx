@@ -1,81 +1,93 @@
-// Lists of texts, and of names with values: a row for each, and an empty one for the next.
+// An editor for lists and key-value pairs, which always ends with an empty row for a new entry.
 import { X } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Field } from "../parts/form";
 import { SecretInput } from "../secrets/secret-input";
-import { type ControlProps, Group } from "./control";
-import { isSame } from "./field";
-import { selectMarker } from "./text-control";
+import { type ControlProps, ControlGroup } from "./control";
+import { isJsonEqual } from "./field";
+import { selectIfRedacted } from "./text-control";
 
-/** In a list, the name is empty. */
+/** `name` is only used for key-value pairs. */
 type Row = [name: string, text: string];
 
-const SECRET_NAME = /auth|token|key|secret|pass|cookie|session|signature|credential|jwt/i;
-const REPEATED = "Duplicate name. Each name can be used only once.";
+const SECRET_HEADER_PATTERN = /auth|token|key|secret|pass|cookie|session|signature|credential|jwt/i;
+const DUPLICATE_NAME_ERROR = "Duplicate name. Each name can be used only once.";
 
 const isFilled = (row: Row): boolean => row.join("").trim() !== "";
 
-const rowsOf = (value: unknown, isList: boolean): Row[] =>
+const valueToRows = (value: unknown, isList: boolean): Row[] =>
   isList
     ? [value ?? []].flat().map((text) => ["", String(text)])
     : Object.entries(value ?? {}).map(([name, text]) => [name, String(text)]);
 
-function meaning(rows: Row[], isList: boolean): unknown {
-  const filled = rows.filter(isFilled);
-  if (filled.length === 0) return undefined;
+function rowsToValue(rows: Row[], isList: boolean): unknown {
+  const filledRows = rows.filter(isFilled);
+  if (filledRows.length === 0) return undefined;
   return isList
-    ? filled.map(([, text]) => text.trim())
-    : Object.fromEntries(filled.map(([name, text]) => [name.trim(), text]));
+    ? filledRows.map(([, text]) => text.trim())
+    : Object.fromEntries(filledRows.map(([name, text]) => [name.trim(), text]));
 }
 
-export function Rows({
-  option: { at, as, label, hint, example },
+export function RowsControl({
+  field: { path, control, label, hint, example },
   value,
   problems,
   change,
 }: ControlProps): JSX.Element {
-  const isList = as === "rows";
-  const [typed, setTyped] = useState<Row[]>([]);
-  const known = isSame(meaning(typed, isList), value) ? typed : rowsOf(value, isList);
-  const rows: Row[] = known.slice(-1).every(isFilled) ? [...known, ["", ""]] : known;
-  const input = (next: Row[]): void => {
-    setTyped(next);
-    change(meaning(next, isList));
+  const isList = control === "rows";
+  const [draftRows, setDraftRows] = useState<Row[]>([]);
+  const currentRows = isJsonEqual(rowsToValue(draftRows, isList), value)
+    ? draftRows
+    : valueToRows(value, isList);
+  const rows: Row[] = currentRows.slice(-1).every(isFilled)
+    ? [...currentRows, ["", ""]]
+    : currentRows;
+
+  const updateRows = (newRows: Row[]): void => {
+    setDraftRows(newRows);
+    change(rowsToValue(newRows, isList));
   };
-  const fields = rows.map((row) =>
+
+  const rowPaths = rows.map((row) =>
     isList
-      ? `${at}[${rows.filter(isFilled).indexOf(row)}]`
-      : `${at}.${isFilled(row) ? row[0].trim() : " "}`,
+      ? `${path}[${rows.filter(isFilled).indexOf(row)}]`
+      : `${path}.${isFilled(row) ? row[0].trim() : " "}`,
   );
-  const [sample] = rowsOf(example, isList);
+  const [exampleRow] = valueToRows(example, isList);
+
   return (
-    <Group
+    <ControlGroup
       label={label}
       hint={isList ? hint : `Enter one name and value per row. ${hint ?? ""}`}
-      example={sample?.filter(Boolean).join(": ")}
-      rule={Object.entries(problems).find(([field]) => !fields.includes(field))?.[1]}
+      example={exampleRow?.filter(Boolean).join(": ")}
+      error={Object.entries(problems).find(([rowPath]) => !rowPaths.includes(rowPath))?.[1]}
     >
-      {[...rows.entries()].map(([place, row]) => {
+      {[...rows.entries()].map(([index, row]) => {
         const [name, text] = row;
-        const [title, field] = [`${label} ${place + 1}`, fields[place] ?? ""];
-        const repeated = isFilled(row) && fields.indexOf(field) < place ? REPEATED : "";
-        const setText = (next: string): void => input(rows.with(place, [name, next]));
+        const title = `${label} ${index + 1}`;
+        const rowPath = rowPaths[index] ?? "";
+        const duplicateError =
+          isFilled(row) && rowPaths.indexOf(rowPath) < index ? DUPLICATE_NAME_ERROR : "";
+        const setText = (newText: string): void => updateRows(rows.with(index, [name, newText]));
+
         return (
-          <Group key={place} subject={title} rule={repeated || problems[field]}>
-            <div class={isList ? "entry" : "entry pair"} onFocusIn={selectMarker}>
+          <ControlGroup key={index} errorLabel={title} error={duplicateError || problems[rowPath]}>
+            <div class={isList ? "entry" : "entry pair"} onFocusIn={selectIfRedacted}>
               {!isList && (
                 <input
-                  ref={(element) => element?.setCustomValidity(repeated)}
+                  ref={(element) => element?.setCustomValidity(duplicateError)}
                   aria-label={`${title}: key`}
                   spellcheck={false}
                   autocapitalize="off"
                   value={name}
-                  onInput={(event) => input(rows.with(place, [event.currentTarget.value, text]))}
+                  onInput={(event) =>
+                    updateRows(rows.with(index, [event.currentTarget.value, text]))
+                  }
                 />
               )}
-              {as === "headers" && SECRET_NAME.test(name) ? (
-                <Field label={`${title}: value`} name={field}>
+              {control === "headers" && SECRET_HEADER_PATTERN.test(name) ? (
+                <Field label={`${title}: value`} name={rowPath}>
                   <SecretInput value={text} change={setText} />
                 </Field>
               ) : (
@@ -86,29 +98,30 @@ export function Rows({
                   autocapitalize="off"
                   value={text}
                   onInput={(event) => setText(event.currentTarget.value)}
-                  onKeyDown={toNextRow}
+                  onKeyDown={focusNextRowOnEnter}
                 />
               )}
               <button
                 type="button"
                 class="button square"
                 title={`Remove ${title.toLowerCase()}`}
-                disabled={place === rows.length - 1}
-                onClick={() => input(rows.toSpliced(place, 1))}
+                disabled={index === rows.length - 1}
+                onClick={() => updateRows(rows.toSpliced(index, 1))}
               >
                 <X aria-hidden="true" />
               </button>
             </div>
-          </Group>
+          </ControlGroup>
         );
       })}
-    </Group>
+    </ControlGroup>
   );
 }
 
-/** Enter goes on to the next row. With Shift, it breaks the line. */
-function toNextRow(event: KeyboardEvent): void {
+/** Shift+Enter still inserts a line break. */
+function focusNextRowOnEnter(event: KeyboardEvent): void {
   if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+
   event.preventDefault();
   (event.target as Element)
     .closest(".field")

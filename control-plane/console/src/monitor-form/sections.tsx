@@ -1,4 +1,4 @@
-// Draws the tables of `fields/`: sections, and the control of each field.
+// Renders the sections and fields that are defined in `fields/`.
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { Kind } from "../api/types";
@@ -6,156 +6,173 @@ import { type Problems, ruleOf } from "../parts/form";
 import { ChannelPicker, LabelPicker, MonitorPicker } from "../parts/resource-pickers";
 import { SecretHint } from "../secrets/secret-input";
 import { linkedField } from "../routes";
-import { Select, Several, Switch } from "./choice-controls";
+import { SelectControl, MultiSelectControl, CheckboxControl } from "./choice-controls";
 import type { ControlProps } from "./control";
-import { REGIONS } from "./fields/policy";
+import { REGIONS_SECTION } from "./fields/policy";
 import {
-  type Option,
-  type Scope,
-  type Section,
-  fieldsOf,
-  getOption,
-  isUsed,
-  setOption,
-  shownOptions,
+  type FieldDefinition,
+  type FormValues,
+  type FormSection,
+  fieldPaths,
+  getFieldValue,
+  hasCustomValue,
+  setFieldValue,
+  visibleFields,
 } from "./field";
-import { QuorumNote, Regions } from "./regions-control";
-import { Rows } from "./rows-control";
-import { Steps } from "./steps-control";
-import { Typed } from "./text-control";
+import { QuorumNote, RegionsControl } from "./regions-control";
+import { RowsControl } from "./rows-control";
+import { StepsControl } from "./steps-control";
+import { TextControl } from "./text-control";
 import "./form.css";
 
-interface ScopeProps {
+interface FormValuesProps {
   kind: Kind;
-  scope: Scope;
+  values: FormValues;
   problems: Problems;
-  change: (scope: Scope) => void;
+  change: (values: FormValues) => void;
 }
 
-export const Sections = ({
+export const FormSections = ({
   sections,
   ...props
-}: ScopeProps & { sections: Section[] }): JSX.Element => (
+}: FormValuesProps & { sections: FormSection[] }): JSX.Element => (
   <div class="sections">
     {sections.map((section) => (
-      <Part key={section.title} section={section} {...props} />
+      <SectionFields key={section.title} section={section} {...props} />
     ))}
   </div>
 );
 
-/** The problems of `option`, without those that a field within it shows. */
-function ownProblems(problems: Problems, option: Option, options: Option[]): Problems {
-  const inner = options.map(({ at }) => at).filter((at) => at.startsWith(`${option.at}.`));
+/** Returns a field's validation errors, excluding errors that a nested field displays. */
+function problemsForField(
+  problems: Problems,
+  field: FieldDefinition,
+  fields: FieldDefinition[],
+): Problems {
+  const nestedPaths = fields
+    .map(({ path }) => path)
+    .filter((path) => path.startsWith(`${field.path}.`));
   return Object.fromEntries(
     Object.entries(problems).filter(
-      ([field, rule]) =>
-        ruleOf({ [field]: rule }, fieldsOf(option)) && !ruleOf({ [field]: rule }, inner),
+      ([problemPath, rule]) =>
+        ruleOf({ [problemPath]: rule }, fieldPaths(field)) &&
+        !ruleOf({ [problemPath]: rule }, nestedPaths),
     ),
   );
 }
 
-function Part({
+function SectionFields({
   section,
   kind,
-  scope,
+  values,
   problems,
   change,
-}: ScopeProps & { section: Section }): JSX.Element | null {
-  const options = shownOptions([section], kind, scope);
+}: FormValuesProps & { section: FormSection }): JSX.Element | null {
+  const fields = visibleFields([section], kind, values);
   const [wasOpened, setOpened] = useState(false);
-  // A section stays open when its last value is deleted, so that the next one can be typed.
-  const wasNeeded = useRef(false);
-  wasNeeded.current ||= options.some(
-    (option) =>
-      option.at === linkedField.value ||
-      isUsed(scope, option) ||
-      ruleOf(problems, fieldsOf(option)),
+
+  // Keep the section open even if the user clears its last value while editing.
+  const shouldStayOpen = useRef(false);
+  shouldStayOpen.current ||= fields.some(
+    (field) =>
+      field.path === linkedField.value ||
+      hasCustomValue(values, field) ||
+      ruleOf(problems, fieldPaths(field)),
   );
-  if (options.length === 0) return null;
-  const fields = (
+  if (fields.length === 0) return null;
+
+  const content = (
     <>
       <div class="options">
-        {options.map((option) => (
+        {fields.map((field) => (
           <div
-            key={option.at}
-            class={`option as-${option.as ?? "word"}${option.isWide ? " whole-row" : ""}`}
-            data-field={option.at}
+            key={field.path}
+            class={`option as-${field.control ?? "trimmed"}${field.isWide ? " whole-row" : ""}`}
+            data-field={field.path}
           >
-            <Control
-              option={option}
+            <FieldControl
+              field={field}
               kind={kind}
-              scope={scope}
-              problems={ownProblems(problems, option, options)}
-              value={getOption(scope, option)}
-              change={(value) => change(setOption(scope, option, value))}
+              values={values}
+              problems={problemsForField(problems, field, fields)}
+              value={getFieldValue(values, field)}
+              change={(value) => change(setFieldValue(values, field, value))}
             />
           </div>
         ))}
       </div>
-      {section === REGIONS && <QuorumNote spec={scope} />}
-      {!("step" in scope) && options.some(({ as }) => as === "secret") && (
-        <SecretHint fields="Passwords, tokens and headers" />
+      {section === REGIONS_SECTION && <QuorumNote spec={values} />}
+      {!("step" in values) && fields.some(({ control }) => control === "secret") && (
+        <SecretHint fieldNames="Passwords, tokens and headers" />
       )}
     </>
   );
-  if (!section.title) return fields;
-  if (!section.isFolded)
+  if (!section.title) return content;
+  if (!section.isCollapsible) {
     return (
       <fieldset>
         <legend>{section.title}</legend>
-        {fields}
+        {content}
       </fieldset>
     );
+  }
+
   return (
-    <details class="more" open={wasNeeded.current} onToggle={() => setOpened(true)}>
+    <details class="more" open={shouldStayOpen.current} onToggle={() => setOpened(true)}>
       <summary>{section.title}</summary>
-      {(wasOpened || wasNeeded.current) && fields}
+      {(wasOpened || shouldStayOpen.current) && content}
     </details>
   );
 }
 
-function Control({ kind, ...props }: ControlProps & { kind: Kind }): JSX.Element {
-  const { option, scope, value, problems, change } = props;
-  const picker = {
-    label: option.label,
-    name: option.at,
-    hint: option.hint,
-    empty: option.empty,
+function FieldControl({ kind, ...props }: ControlProps & { kind: Kind }): JSX.Element {
+  const { field, values, value, problems, change } = props;
+  const pickerProps = {
+    label: field.label,
+    name: field.path,
+    hint: field.hint,
+    placeholder: field.placeholder,
     problems,
     change,
   };
-  switch (option.as) {
-    case "yes":
-      return <Switch {...props} />;
-    case "choice":
-      return <Select {...props} />;
-    case "several":
-      return <Several {...props} />;
+  switch (field.control) {
+    case "checkbox":
+      return <CheckboxControl {...props} />;
+    case "select":
+      return <SelectControl {...props} />;
+    case "multiselect":
+      return <MultiSelectControl {...props} />;
     case "regions":
-      return <Regions {...props} />;
+      return <RegionsControl {...props} />;
     case "labels":
-      return <LabelPicker sets {...picker} value={(value ?? {}) as Record<string, string>} />;
+      return (
+        <LabelPicker
+          assignsLabels
+          {...pickerProps}
+          value={(value ?? {}) as Record<string, string>}
+        />
+      );
     case "channels":
-      return <ChannelPicker {...picker} value={[value ?? []].flat() as string[]} />;
+      return <ChannelPicker {...pickerProps} value={[value ?? []].flat() as string[]} />;
     case "monitors":
       return (
         <MonitorPicker
-          {...picker}
+          {...pickerProps}
           value={[value ?? []].flat() as string[]}
-          without={[String(scope.name)]}
+          exclude={[String(values.name)]}
         />
       );
     case "rows":
     case "pairs":
     case "headers":
-      return <Rows {...props} />;
+      return <RowsControl {...props} />;
     case "steps":
       return (
-        <Steps {...props} kind={kind}>
-          {(step) => <Sections {...step} kind={kind} />}
-        </Steps>
+        <StepsControl {...props} kind={kind}>
+          {(step) => <FormSections {...step} kind={kind} />}
+        </StepsControl>
       );
     default:
-      return <Typed {...props} />;
+      return <TextControl {...props} />;
   }
 }

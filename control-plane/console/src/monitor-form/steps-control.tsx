@@ -1,79 +1,88 @@
-// The editor of steps: add, move and remove.
+// An editor for adding, reordering and removing a monitor's steps.
 import { ArrowDown, ArrowUp, X } from "lucide-preact";
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import type { Kind } from "../api/types";
 import { type Problems, Rest } from "../parts/form";
-import { type ControlProps, Group } from "./control";
-import { type Scope, type Section, fieldsOf, isSame, shownOptions } from "./field";
+import { type ControlProps, ControlGroup } from "./control";
+import { type FormValues, type FormSection, fieldPaths, isJsonEqual, visibleFields } from "./field";
 
-interface StepsProps extends ControlProps {
+interface StepsControlProps extends ControlProps {
   kind: Kind;
-  /** Draws the fields of one step. */
+  /** Renders the fields of one step. */
   children: (step: {
-    sections: Section[];
-    scope: Scope;
+    sections: FormSection[];
+    values: FormValues;
     problems: Problems;
-    change: (scope: Scope) => void;
+    change: (values: FormValues) => void;
   }) => JSX.Element;
 }
 
-/** The problems below `at`, as those of the scope `{ step }`. */
-const problemsAt = (problems: Problems, at: string): Problems =>
+/** Selects one step's errors and rewrites their paths: `flow.steps[0].name` becomes `step.name`. */
+const problemsForStep = (problems: Problems, path: string): Problems =>
   Object.fromEntries(
     Object.entries(problems)
-      .filter(([field]) => field.startsWith(at))
-      .map(([field, rule]) => [`step${field.slice(at.length)}`, rule]),
+      .filter(([field]) => field.startsWith(path))
+      .map(([field, rule]) => [`step${field.slice(path.length)}`, rule]),
   );
 
-export function Steps({
-  option: { at, label, hint, steps: table },
+export function StepsControl({
+  field: { path, label, hint, steps: stepConfig },
   kind,
   value,
   problems,
   change,
   children,
-}: StepsProps): JSX.Element | null {
+}: StepsControlProps): JSX.Element | null {
   const steps: unknown[] = Array.isArray(value) ? value : [];
-  // A step keeps its key when it moves, and with it its focus, its open sections and its errors.
-  const order = useRef({
+
+  // Stable keys preserve each step's focus, open sections and errors when steps are reordered.
+  const keyState = useRef({
     keys: [] as number[],
-    next: 0,
+    nextKey: 0,
     problems: {},
-    refused: [] as number[],
+    keysAtValidation: [] as number[],
   }).current;
-  order.keys = steps.map((_, place) => order.keys[place] ?? order.next++);
-  if (!isSame(order.problems, problems)) Object.assign(order, { problems, refused: order.keys });
-  if (!table) return null;
-  const { sections, most, fresh } = table;
-  /** Without `to`, it removes the step. */
-  const move = (from: number, to?: number): void => {
-    const moved = <T,>(list: T[]): T[] =>
+  keyState.keys = steps.map((_, index) => keyState.keys[index] ?? keyState.nextKey++);
+  if (!isJsonEqual(keyState.problems, problems)) {
+    Object.assign(keyState, { problems, keysAtValidation: keyState.keys });
+  }
+  if (!stepConfig) return null;
+
+  const { sections, maxSteps, createStep } = stepConfig;
+
+  /** Removes the step if `to` is omitted. */
+  const moveStep = (from: number, to?: number): void => {
+    const reorder = <T,>(list: T[]): T[] =>
       list
         .toSpliced(from, 1)
         .toSpliced(to ?? 0, 0, ...(to === undefined ? [] : list.slice(from, from + 1)));
-    order.keys = moved(order.keys);
-    change(moved(steps));
+
+    keyState.keys = reorder(keyState.keys);
+    change(reorder(steps));
   };
+
   return (
     <>
-      {order.keys.map((key, place) => {
-        const [scope, own] = [
-          { step: steps[place] },
-          problemsAt(problems, `${at}[${order.refused.indexOf(key)}]`),
-        ];
+      {keyState.keys.map((key, index) => {
+        const values = { step: steps[index] };
+        const stepProblems = problemsForStep(
+          problems,
+          `${path}[${keyState.keysAtValidation.indexOf(key)}]`,
+        );
+
         return (
-          <fieldset key={key} class="step-editor" aria-label={`${label} ${place + 1}`}>
+          <fieldset key={key} class="step-editor" aria-label={`${label} ${index + 1}`}>
             <header>
               <b>
-                {label} {place + 1}
+                {label} {index + 1}
               </b>
               <button
                 type="button"
                 class="button square"
                 title="Move up"
-                disabled={place === 0}
-                onClick={() => move(place, place - 1)}
+                disabled={index === 0}
+                onClick={() => moveStep(index, index - 1)}
               >
                 <ArrowUp aria-hidden="true" />
               </button>
@@ -81,8 +90,8 @@ export function Steps({
                 type="button"
                 class="button square"
                 title="Move down"
-                disabled={place === steps.length - 1}
-                onClick={() => move(place, place + 1)}
+                disabled={index === steps.length - 1}
+                onClick={() => moveStep(index, index + 1)}
               >
                 <ArrowDown aria-hidden="true" />
               </button>
@@ -90,31 +99,34 @@ export function Steps({
                 type="button"
                 class="button square"
                 title="Remove step"
-                onClick={() => move(place)}
+                onClick={() => moveStep(index)}
               >
                 <X aria-hidden="true" />
               </button>
             </header>
-            <Rest problems={own} shown={shownOptions(sections, kind, scope).flatMap(fieldsOf)} />
+            <Rest
+              problems={stepProblems}
+              shown={visibleFields(sections, kind, values).flatMap(fieldPaths)}
+            />
             {children({
               sections,
-              scope,
-              problems: own,
-              change: ({ step }) => change(steps.with(place, step)),
+              values,
+              problems: stepProblems,
+              change: ({ step }) => change(steps.with(index, step)),
             })}
           </fieldset>
         );
       })}
-      <Group rule={problems[at]} hint={hint}>
+      <ControlGroup error={problems[path]} hint={hint}>
         <button
           type="button"
           class="button"
-          disabled={steps.length >= most}
-          onClick={() => change([...steps, fresh(steps)])}
+          disabled={steps.length >= maxSteps}
+          onClick={() => change([...steps, createStep(steps)])}
         >
           Add a step
         </button>
-      </Group>
+      </ControlGroup>
     </>
   );
 }

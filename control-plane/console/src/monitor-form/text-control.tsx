@@ -1,55 +1,66 @@
-// Controls with one text. What is typed stays as it is typed, until the field is left.
+// The monitor form's text control. Input is only normalised when the field loses focus.
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { Field } from "../parts/form";
 import { lazy } from "../parts/lazy";
 import { SecretInput } from "../secrets/secret-input";
-import { type ControlProps, Group } from "./control";
-import { isSame } from "./field";
-import { exampleOf, read, write } from "./text";
+import { type ControlProps, ControlGroup } from "./control";
+import { isJsonEqual } from "./field";
+import { formatExample, parseInput, formatInput } from "./text";
 
 export const CodeEditor = lazy(async () => (await import("./code-editor")).CodeEditor);
 
-/** Stands for a stored secret. */
-const MARKER = "__redacted__";
+/** The placeholder that the API returns instead of a stored secret. */
+const REDACTED = "__redacted__";
 
-/** Typing replaces a stored secret, and does not add to its marker. */
-export function selectMarker({ target }: Event): void {
+/** Selects the redaction placeholder, so that typing replaces it. */
+export function selectIfRedacted({ target }: Event): void {
   if (
     (target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement) &&
-    target.value === MARKER
-  )
+    target.value === REDACTED
+  ) {
     target.select();
+  }
 }
 
-export function Typed({ option, scope, value, problems, change }: ControlProps): JSX.Element {
-  const { at, also, as, label, complete } = option;
-  const [typed, setTyped] = useState("");
-  // If another value came from elsewhere, that one is shown.
-  const text = isSame(read(typed, as) ?? "", value ?? "") ? typed : write(value, as);
-  // An input would drop the line ends of a stored text.
-  const hasLines = useRef(as === "pem" || as === "key");
-  hasLines.current ||= text.includes("\n");
-  const input = (next: string): void => {
-    setTyped(next);
-    change(read(next, as));
+export function TextControl({ field, values, value, problems, change }: ControlProps): JSX.Element {
+  const { path, otherPaths, control, label, normalise } = field;
+  const [draftText, setDraftText] = useState("");
+
+  // Show the text as typed, unless the value was changed outside this control.
+  const text = isJsonEqual(parseInput(draftText, control) ?? "", value ?? "")
+    ? draftText
+    : formatInput(value, control);
+
+  // Multi-line values need a textarea, because an `<input>` strips line breaks.
+  const isMultiline = useRef(control === "pem" || control === "key");
+  isMultiline.current ||= text.includes("\n");
+
+  const handleInput = (newText: string): void => {
+    setDraftText(newText);
+    change(parseInput(newText, control));
   };
-  const leave = (): void => {
-    if (complete && complete(text.trim()) !== text) input(complete(text.trim()));
+
+  const normaliseInput = (): void => {
+    if (normalise && normalise(text.trim()) !== text) handleInput(normalise(text.trim()));
   };
-  const placeholder = option.suggest?.(scope) || write(option.usual, as) || option.empty;
-  const example = option.usual === undefined ? exampleOf(option) : undefined;
-  const hint = text === MARKER ? "A value is saved. Enter a new value to replace it." : option.hint;
-  if (as === "code" || as === "json") {
+
+  const placeholder =
+    field.suggest?.(values) || formatInput(field.defaultValue, control) || field.placeholder;
+  const example = field.defaultValue === undefined ? formatExample(field) : undefined;
+  const hint =
+    text === REDACTED ? "A value is saved. Enter a new value to replace it." : field.hint;
+  if (control === "code" || control === "json") {
     return (
-      <Group label={label} rule={Object.values(problems)[0]} hint={hint} example={example}>
+      <ControlGroup label={label} error={Object.values(problems)[0]} hint={hint} example={example}>
         <div class="code">
-          <CodeEditor label={label} placeholder={placeholder} value={text} change={input} />
+          <CodeEditor label={label} placeholder={placeholder} value={text} change={handleInput} />
         </div>
-      </Group>
+      </ControlGroup>
     );
   }
-  const shared = {
+
+  const inputProps = {
     "aria-label": label,
     spellcheck: false,
     autocomplete: "off",
@@ -57,27 +68,40 @@ export function Typed({ option, scope, value, problems, change }: ControlProps):
     placeholder,
     value: text,
   } as const;
-  const plain = hasLines.current ? (
-    <textarea {...shared} rows={3} onInput={(event) => input(event.currentTarget.value)} />
+
+  const textInput = isMultiline.current ? (
+    <textarea
+      {...inputProps}
+      rows={3}
+      onInput={(event) => handleInput(event.currentTarget.value)}
+    />
   ) : (
     <input
-      {...shared}
-      inputMode={as === "number" ? "numeric" : undefined}
-      onInput={(event) => input(event.currentTarget.value)}
+      {...inputProps}
+      inputMode={control === "number" ? "numeric" : undefined}
+      onInput={(event) => handleInput(event.currentTarget.value)}
     />
   );
+
   return (
     <div
       role="none"
-      onFocusIn={selectMarker}
-      onFocusOut={leave}
-      onKeyDown={(event) => event.key === "Enter" && leave()}
+      onFocusIn={selectIfRedacted}
+      onFocusOut={normaliseInput}
+      onKeyDown={(event) => event.key === "Enter" && normaliseInput()}
     >
-      <Field label={label} name={at} also={also} problems={problems} hint={hint} example={example}>
-        {as === "secret" ? (
-          <SecretInput value={text} change={input} placeholder={placeholder} />
+      <Field
+        label={label}
+        name={path}
+        also={otherPaths}
+        problems={problems}
+        hint={hint}
+        example={example}
+      >
+        {control === "secret" ? (
+          <SecretInput value={text} change={handleInput} placeholder={placeholder} />
         ) : (
-          plain
+          textInput
         )}
       </Field>
     </div>

@@ -1,10 +1,10 @@
-// What the text of a control means, and the text of a value.
-import type { Option, Shape } from "./field";
+// Converts between field values and the text in their inputs.
+import type { FieldDefinition, ControlType } from "./field";
 
 const ESCAPES: Record<string, string> = { r: "\r", n: "\n", t: "\t", "\\": "\\" };
 
-/** What is no JSON yet is sent as it is, and refused with its field. */
-function parsed(text: string): unknown {
+/** Invalid JSON is kept as text, so that the API reports a validation error for the field. */
+function parseJsonOrText(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -12,41 +12,47 @@ function parsed(text: string): unknown {
   }
 }
 
-export function read(text: string, as: Shape = "word"): unknown {
-  if (["text", "secret", "code"].includes(as)) return text || undefined;
-  if (as === "escaped")
+export function parseInput(text: string, control: ControlType = "trimmed"): unknown {
+  if (["text", "secret", "code"].includes(control)) return text || undefined;
+  if (control === "escaped") {
     return (
-      text.replace(/\\([rnt\\])/g, (whole, letter: string) => ESCAPES[letter] ?? whole) || undefined
+      text.replace(/\\([rnt\\])/g, (match, letter: string) => ESCAPES[letter] ?? match) || undefined
     );
-  const word = text.trim();
-  if (word === "") return undefined;
-  switch (as) {
+  }
+
+  const trimmed = text.trim();
+  if (trimmed === "") return undefined;
+
+  switch (control) {
     case "number":
-      return /^\d+\s*%?$/.test(word) ? Number.parseInt(word, 10) : word;
-    case "share":
-      return /^\d+$/.test(word) ? `${word}%` : word;
+      return /^\d+\s*%?$/.test(trimmed) ? Number.parseInt(trimmed, 10) : trimmed;
+    case "percentage":
+      return /^\d+$/.test(trimmed) ? `${trimmed}%` : trimmed;
     case "list":
-      return word
+      return trimmed
         .replace(/\s+-\s+/g, "-")
         .split(/[\s,]+/)
         .filter(Boolean);
     case "json":
-      return parsed(text);
+      return parseJsonOrText(text);
     case "pem":
     case "key":
       return text;
     default:
-      return word;
+      return trimmed;
   }
 }
 
-export function write(value: unknown, as: Shape = "word"): string {
+export function formatInput(value: unknown, control: ControlType = "trimmed"): string {
   if (value === undefined || value === null) return "";
-  if (as === "json" && typeof value !== "string") return JSON.stringify(value, null, 2);
-  if (as === "escaped")
-    return String(value).replace(/[\r\n\t\\]/g, (mark) => JSON.stringify(mark).slice(1, -1));
+  if (control === "json" && typeof value !== "string") return JSON.stringify(value, null, 2);
+  if (control === "escaped") {
+    return String(value).replace(/[\r\n\t\\]/g, (character) =>
+      JSON.stringify(character).slice(1, -1),
+    );
+  }
   return Array.isArray(value) ? value.join(", ") : String(value);
 }
 
-export const exampleOf = ({ example, as }: Option): string =>
-  as === "json" ? (JSON.stringify(example) ?? "") : write(example, as);
+export const formatExample = ({ example, control }: FieldDefinition): string =>
+  control === "json" ? (JSON.stringify(example) ?? "") : formatInput(example, control);

@@ -2,15 +2,22 @@
 import type { JSX } from "preact";
 import type { CheckResult } from "../api/types";
 import { bytes, full, fullWithSeconds, millis } from "../time";
-import { PHASE, PHASES, reason } from "../words";
+import { PHASE, PHASES, reasonLabel } from "../words";
 import { StepTimes } from "./step-times";
 import { TraceLink } from "./trace-link";
 
-export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
+export function CheckDetails({ check }: { check: CheckResult }): JSX.Element {
   const { tls, http, dns, icmp } = check.details ?? {};
+
   // The message of a status failure already includes the status code.
   const statusError = check.reason === "status" && check.message;
-  const facts: [string, string | null | undefined][] = [
+  const bodySize =
+    check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `;
+  const expiry = check.certificate_expires_at
+    ? `, expires ${full(check.certificate_expires_at)}`
+    : "";
+
+  const rows: [string, string | null | undefined][] = [
     ["Time", fullWithSeconds(check.started_at)],
     ["Status", statusError || check.status?.toString()],
     [
@@ -28,19 +35,11 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
     [
       "Failed IP addresses",
       check.details?.failed_addresses
-        ?.map((one) => `${one.address} (${reason(one.reason)})`)
+        ?.map((failure) => `${failure.address} (${reasonLabel(failure.reason)})`)
         .join(", "),
     ],
-    [
-      "HTTP",
-      http &&
-        `${http.version}, ${check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `}${check.redirects} redirects`,
-    ],
-    [
-      "Certificate",
-      tls &&
-        `${tls.subject}, issued by ${tls.issuer}${check.certificate_expires_at ? `, expires ${full(check.certificate_expires_at)}` : ""}`,
-    ],
+    ["HTTP", http && `${http.version}, ${bodySize}${check.redirects} redirects`],
+    ["Certificate", tls && `${tls.subject}, issued by ${tls.issuer}${expiry}`],
     ["Fingerprint", tls?.fingerprint],
     [
       "DNS answer",
@@ -59,10 +58,11 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
     ["Message", statusError ? null : check.message],
     ["Trigger", check.burst_id ? "Confirmation check or manual check" : null],
   ];
+
   return (
     <>
       <dl class="facts-list">
-        {facts
+        {rows
           .filter(([, text]) => text)
           .map(([name, text]) => (
             <div key={name}>

@@ -1,7 +1,7 @@
-// Why a check failed or a region has no data, in words.
+// Display labels for the API's failure reason codes.
 
-/** The usual words, and shorter ones if those need more than two lines of a list's cell. */
-const REASONS: Record<string, readonly [string, string?]> = {
+/** Each code has a label, and optionally a shorter label for table cells. */
+const REASON_LABELS: Record<string, readonly [string, string?]> = {
   status: ["unexpected HTTP status", "unexpected status"],
   body: ["body mismatch"],
   header: ["header mismatch"],
@@ -53,12 +53,12 @@ const REASONS: Record<string, readonly [string, string?]> = {
 
 const ACRONYMS = /\b(dns|tls|starttls|http|icmp|ttl|ntp|smtp|imap|ssh|udp)\b/g;
 
-/** `connect_refused` as people say it. */
-export const reason = (word: string | null | undefined): string =>
-  word
-    ? (REASONS[word]?.[0] ??
-      word.replaceAll("_", " ").replace(ACRONYMS, (letters) => letters.toUpperCase()))
+/** For example, `connect_refused` becomes "connection refused". */
+export const reasonLabel = (code: string | null | undefined): string =>
+  code
+    ? (REASON_LABELS[code]?.[0] ??
+      code.replaceAll("_", " ").replace(ACRONYMS, (acronym) => acronym.toUpperCase()))
     : "";
 
-export const briefReason = (word: string | null | undefined): string =>
-  REASONS[word ?? ""]?.[1] ?? reason(word);
+export const shortReasonLabel = (code: string | null | undefined): string =>
+  REASON_LABELS[code ?? ""]?.[1] ?? reasonLabel(code);

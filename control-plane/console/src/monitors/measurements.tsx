@@ -1,4 +1,4 @@
-// The numbers of a monitor's `measure`. Each has a row with its own scale, and a line for each region.
+// Charts a monitor's custom measurements, with one chart per measurement and one line per region.
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { now } from "../api/client";
@@ -9,47 +9,50 @@ import { Axis } from "../parts/axis";
 import { Tabs } from "../parts/form";
 import { Card, Nothing } from "../parts/page";
 
-const HOURS = { "1h": 1, "24h": 24, "7d": 168 } as const;
-type Range = keyof typeof HOURS;
+const RANGE_HOURS = { "1h": 1, "24h": 24, "7d": 168 } as const;
+type Range = keyof typeof RANGE_HOURS;
 const HOUR_MS = 3_600_000;
-const MOST_POINTS = 240;
-/** The size of the drawing. The page stretches it. */
-const WIDTH = 1000;
-const HEIGHT = 36;
-/** Keeps the lines off the edges. */
-const MARGIN = 3;
+const MAX_POINTS = 240;
+/** The size of the SVG `viewBox`, which is stretched to fit the page. */
+const CHART_WIDTH = 1000;
+const CHART_HEIGHT = 36;
+/** Vertical padding, so that lines at the minimum and maximum are not clipped. */
+const CHART_MARGIN = 3;
 
-const number = (value: number): string =>
+const formatNumber = (value: number): string =>
   value.toLocaleString(undefined, { maximumSignificantDigits: 6 });
 
-export function MeasurementsCard({
-  id,
-  names,
-  interval,
-}: {
+interface MeasurementsCardProps {
   id: string;
   names: string[];
   interval: string;
-}): JSX.Element {
-  const [range, choose] = useState<Range>("1h");
-  const length = HOURS[range] * HOUR_MS;
-  const from = useMemo(() => Math.floor((now() - length) / 60_000) * 60_000, [length]);
-  const points = Math.max(1, Math.min(MOST_POINTS, Math.floor(length / milliseconds(interval))));
+}
+
+export function MeasurementsCard({ id, names, interval }: MeasurementsCardProps): JSX.Element {
+  const [range, setRange] = useState<Range>("1h");
+  const rangeMs = RANGE_HOURS[range] * HOUR_MS;
+  const from = useMemo(() => Math.floor((now() - rangeMs) / 60_000) * 60_000, [rangeMs]);
+  const points = Math.max(1, Math.min(MAX_POINTS, Math.floor(rangeMs / milliseconds(interval))));
   const { data, error } = useLoad(
     "/monitors/{id}/measurements",
     { path: { id }, query: { points, from: String(from) } },
     30,
   );
-  const tabs = (Object.keys(HOURS) as Range[]).map((word) => [word, word] as const);
+  const tabs = (Object.keys(RANGE_HOURS) as Range[]).map((preset) => [preset, preset] as const);
+
   return (
     <Card
       title="Measurements"
-      aside={<Tabs label="Measurement time range" value={range} options={tabs} choose={choose} />}
+      aside={<Tabs label="Measurement time range" value={range} options={tabs} choose={setRange} />}
     >
       {data ? (
         <div class="lanes">
           {names.map((name) => (
-            <Lane key={name} name={name} regions={data.series.filter((one) => one.name === name)} />
+            <MeasurementChart
+              key={name}
+              name={name}
+              regions={data.series.filter((series) => series.name === name)}
+            />
           ))}
           <Axis from={Date.parse(data.from)} to={now()} />
           {data.complete_from && (
@@ -68,54 +71,66 @@ export function MeasurementsCard({
   );
 }
 
-function Lane({ name, regions }: { name: string; regions: MeasurementSeries[] }): JSX.Element {
-  const all = regions.flatMap((region) => region.values).filter((value) => value !== null);
-  const [low, high] = [Math.min(...all), Math.max(...all)];
-  const newest =
+interface MeasurementChartProps {
+  name: string;
+  regions: MeasurementSeries[];
+}
+
+function MeasurementChart({ name, regions }: MeasurementChartProps): JSX.Element {
+  const allValues = regions.flatMap((region) => region.values).filter((value) => value !== null);
+  const low = Math.min(...allValues);
+  const high = Math.max(...allValues);
+  const latestValue =
     regions
-      .flatMap((region) => region.values.map((value, place) => ({ value, place })))
+      .flatMap((region) => region.values.map((value, index) => ({ value, place: index })))
       .filter(({ value }) => value !== null)
       .sort((a, b) => b.place - a.place)[0]?.value ?? null;
-  const y = (value: number): number =>
-    HEIGHT - MARGIN - (high > low ? (value - low) / (high - low) : 0.5) * (HEIGHT - 2 * MARGIN);
-  const line = ({ values }: MeasurementSeries): string =>
+
+  const toY = (value: number): number =>
+    CHART_HEIGHT -
+    CHART_MARGIN -
+    (high > low ? (value - low) / (high - low) : 0.5) * (CHART_HEIGHT - 2 * CHART_MARGIN);
+
+  const linePath = ({ values }: MeasurementSeries): string =>
     values
-      .map((value, place) => {
+      .map((value, index) => {
         if (value === null) return "";
-        const wide = WIDTH / values.length;
-        const move = (values[place - 1] ?? null) === null ? "M" : "L";
-        return `${move}${(place * wide).toFixed(1)} ${y(value).toFixed(1)}h${wide.toFixed(1)}`;
+        const stepWidth = CHART_WIDTH / values.length;
+        const command = (values[index - 1] ?? null) === null ? "M" : "L";
+        return `${command}${(index * stepWidth).toFixed(1)} ${toY(value).toFixed(1)}h${stepWidth.toFixed(1)}`;
       })
       .join("");
-  const span =
-    newest === null
-      ? "no data"
-      : low === high
-        ? `constant at ${number(low)}`
-        : `${number(low)} to ${number(high)}`;
+
+  const rangeText = latestValue === null ? "no data" : formatRange(low, high);
+
   return (
     <div class="lane">
       <div class="lane-name">
         <span />
         <b>{name}</b>
-        <small>{span}</small>
+        <small>{rangeText}</small>
       </div>
       <svg
         class="chart"
-        viewBox={`0 0 ${WIDTH} ${HEIGHT}`}
+        viewBox={`0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`}
         preserveAspectRatio="none"
         role="img"
-        aria-label={`${name}: ${span}`}
+        aria-label={`${name}: ${rangeText}`}
       >
         {regions.map((region) => (
-          <path key={region.region} class="measurement" d={line(region)}>
+          <path key={region.region} class="measurement" d={linePath(region)}>
             <title>{region.region}</title>
           </path>
         ))}
       </svg>
       <div class="lane-value">
-        <b>{newest === null ? "" : number(newest)}</b>
+        <b>{latestValue === null ? "" : formatNumber(latestValue)}</b>
       </div>
     </div>
   );
+}
+
+function formatRange(low: number, high: number): string {
+  if (low === high) return `constant at ${formatNumber(low)}`;
+  return `${formatNumber(low)} to ${formatNumber(high)}`;
 }

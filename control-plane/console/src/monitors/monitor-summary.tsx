@@ -1,31 +1,32 @@
-// The head of a monitor's page: its state in sentences, and its facts.
+// The status and key settings at the top of a monitor's page.
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Monitor } from "../api/types";
-import { sentence } from "../errors";
-import { worstRegions } from "../incidents/summary";
+import { formatError } from "../errors";
+import { describeWorstRegions } from "../incidents/summary";
 import { href } from "../routes";
-import { standing } from "./status-text";
+import { describeRegionStates } from "./status-text";
 import { duration, full, stamp } from "../time";
 import { KIND, type State, UNCONFIRMED } from "../words";
-import { AllowTarget } from "../regions/egress-help";
+import { BlockedTargetHelp } from "../regions/egress-help";
 import { MonitorDifferences } from "../regions/differences";
 import { Badge } from "../parts/glyph";
 
 const REFRESH_SECONDS = 3;
-/** Regions may see different certificates. Among these checks, the page names the one that expires first. */
-const RECENT_CHECKS = 50;
+/** How many checks to search for the earliest certificate expiry, which can differ by region. */
+const RECENT_CHECK_LIMIT = 50;
 
-/** The verdict, and what it would hide: failures below the quorum, and that nobody is notified. */
-export function Badges({ id, state }: { id: string; state: State }): JSX.Element {
+/** Shows the monitor's status, with extra badges for failures below quorum and for silences. */
+export function MonitorBadges({ id, state }: { id: string; state: State }): JSX.Element {
   const item = live.value?.items.get(id);
   const regions =
-    live.value?.regions.flatMap((region, place) =>
-      item?.seats[place] ? { region, state: item.seats[place].state } : [],
+    live.value?.regions.flatMap((region, index) =>
+      item?.seats[index] ? { region, state: item.seats[index].state } : [],
     ) ?? [];
-  const belowQuorum = state === "up" && worstRegions(regions);
+  const belowQuorumText = state === "up" && describeWorstRegions(regions);
+
   return (
     <>
       {state === "up" && item?.failing_unconfirmed ? (
@@ -33,7 +34,7 @@ export function Badges({ id, state }: { id: string; state: State }): JSX.Element
       ) : (
         <Badge state={state} />
       )}
-      {belowQuorum && <Badge state="degraded">{belowQuorum}</Badge>}
+      {belowQuorumText && <Badge state="degraded">{belowQuorumText}</Badge>}
       {item?.held_until && (
         <a class="badge" href={href("/maintenance")}>
           Silenced until {stamp(item.held_until, now())}
@@ -43,26 +44,26 @@ export function Badges({ id, state }: { id: string; state: State }): JSX.Element
   );
 }
 
-export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
+export function MonitorSummary({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
   const { data: checks } = useLoad(
     "/monitors/{id}/results",
-    { path: { id }, query: { limit: RECENT_CHECKS } },
+    { path: { id }, query: { limit: RECENT_CHECK_LIMIT } },
     60,
   );
-  const until = [...Map.groupBy(checks?.items ?? [], (check) => check.region).values()]
-    .flatMap(([newest]) => newest?.certificate_expires_at ?? [])
+  const certificateExpiry = [...Map.groupBy(checks?.items ?? [], (check) => check.region).values()]
+    .flatMap(([latest]) => latest?.certificate_expires_at ?? [])
     .sort()[0];
   const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
+  const isHeartbeat = monitor.kind === "heartbeat";
   const schedule = monitor.heartbeat?.cron
     ? `on the schedule ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})`
     : `every ${duration(monitor.interval ?? "30s")}`;
+
   return (
     <div class="standing">
-      {!monitor.enabled ? (
-        <p>This monitor is paused, so no checks are running.</p>
-      ) : monitor.kind === "heartbeat" ? (
-        <p>Expects a ping {schedule}.</p>
-      ) : (
+      {!monitor.enabled && <p>This monitor is paused, so no checks are running.</p>}
+      {monitor.enabled && isHeartbeat && <p>Expects a ping {schedule}.</p>}
+      {monitor.enabled && !isHeartbeat && (
         <RegionStates id={id} interval={monitor.interval ?? "30s"} />
       )}
       <ul class="facts">
@@ -88,7 +89,7 @@ export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX
             Managed as code ({monitor.source}). The next apply will overwrite edits made here.
           </li>
         )}
-        {until && <li>Certificate valid until {full(until)}</li>}
+        {certificateExpiry && <li>Certificate valid until {full(certificateExpiry)}</li>}
         {monitor.runbook && (
           <li>
             <a href={monitor.runbook} rel="noreferrer noopener" target="_blank">
@@ -107,15 +108,16 @@ function RegionStates({ id, interval }: { id: string; interval: string }): JSX.E
     { path: { id } },
     REFRESH_SECONDS,
   );
+
+  // A non-breaking space reserves the line while loading.
+  const statusText =
+    data && isCurrent
+      ? describeRegionStates(data.items, duration(interval), now()).join(" ")
+      : "\u00a0";
+
   return (
     <>
-      <p>
-        {error
-          ? `Could not load the status by region. ${sentence(error)}`
-          : data && isCurrent
-            ? standing(data.items, duration(interval), now()).join(" ")
-            : "\u00a0"}
-      </p>
+      <p>{error ? `Could not load the status by region. ${formatError(error)}` : statusText}</p>
       <MonitorDifferences id={id} />
       {data?.items
         .filter((item) => item.no_vote)
@@ -124,7 +126,7 @@ function RegionStates({ id, interval }: { id: string; interval: string }): JSX.E
             <b>{item.region}</b> is excluded from the quorum: {item.no_vote}
           </p>
         ))}
-      <AllowTarget results={data?.items ?? []} />
+      <BlockedTargetHelp results={data?.items ?? []} />
     </>
   );
 }

@@ -1,26 +1,28 @@
-// What the API warned of when a monitor was saved. Only that answer has the warnings.
+// Carries warnings from the monitor form to the monitor's page. The API only returns them on save.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import type { Monitor } from "../api/types";
 import { Card } from "../parts/page";
 
-const saved = signal<Pick<Monitor, "id" | "warnings"> | null>(null);
+const lastSaved = signal<Pick<Monitor, "id" | "warnings"> | null>(null);
 
-export function keepWarnings({ id, warnings }: Monitor): void {
-  saved.value = { id, warnings };
+export function rememberSaveWarnings({ id, warnings }: Monitor): void {
+  lastSaved.value = { id, warnings };
 }
 
-/** Shows them until the monitor's page is left. */
+/** Shows the warnings until the user leaves the monitor's page. */
 export function SaveWarnings({ id }: { id: string }): JSX.Element | null {
   useEffect(
     () => () => {
-      if (saved.peek()?.id === id) saved.value = null;
+      if (lastSaved.peek()?.id === id) lastSaved.value = null;
     },
     [id],
   );
-  const warnings = (saved.value?.id === id && saved.value.warnings) || [];
+
+  const warnings = (lastSaved.value?.id === id && lastSaved.value.warnings) || [];
   if (warnings.length === 0) return null;
+
   return (
     <Card title="Saved with warnings">
       <div role="alert">

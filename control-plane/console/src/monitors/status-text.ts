@@ -1,46 +1,58 @@
-// The present state of a monitor's regions, in sentences.
+// Describes a monitor's current status in each region.
 import { group } from "d3-array";
 import type { RegionState } from "../api/types";
 import { plural, span } from "../time";
-import { reason } from "../words";
+import { reasonLabel } from "../words";
 
-const LEADS = { down: "Down in", degraded: "Degraded in", unknown: "No data from" };
-/** More regions are counted, and not named. */
-const NAMED = 3;
+const STATE_PREFIXES = { down: "Down in", degraded: "Degraded in", unknown: "No data from" };
+/** Above this limit, a count is shown instead of the regions' names. */
+const MAX_REGION_NAMES = 3;
 
-/** Each region's own time counts. The verdict's time says nothing about a region below the quorum. */
-function duration(regions: RegionState[], now: number): string {
-  const starts = regions.flatMap(({ since }) => (since ? Date.parse(since) : []));
-  if (starts.length < regions.length) return "";
-  return `, for ${[...new Set([Math.max(...starts), Math.min(...starts)].map((at) => span(now - at)))].join(" to ")}`;
+/** Uses each region's own start time, because a failure below quorum doesn't change the verdict. */
+function describeDuration(regions: RegionState[], now: number): string {
+  const startTimes = regions.flatMap(({ since }) => (since ? Date.parse(since) : []));
+  if (startTimes.length < regions.length) return "";
+  const shortest = span(now - Math.max(...startTimes));
+  const longest = span(now - Math.min(...startTimes));
+  return shortest === longest ? `, for ${shortest}` : `, for ${shortest} to ${longest}`;
 }
 
-const nameRegions = (regions: RegionState[], total: number): string =>
-  regions.length > NAMED
+const formatRegionList = (regions: RegionState[], total: number): string =>
+  regions.length > MAX_REGION_NAMES
     ? `${regions.length} of ${total} regions`
     : regions.map(({ region }) => region).join(", ");
 
-/** One sentence for each state and reason that is not `up`, the worst first. */
-export function standing(regions: RegionState[], interval: string, now: number): string[] {
-  const sentences = Object.entries(LEADS).flatMap(([state, lead]) => {
+/** Returns one sentence per combination of state and failure reason, worst first. */
+export function describeRegionStates(
+  regions: RegionState[],
+  interval: string,
+  now: number,
+): string[] {
+  const sentences = Object.entries(STATE_PREFIXES).flatMap(([state, prefix]) => {
     const byReason = group(
       regions.filter((region) => region.state === state),
-      (region) => reason(region.reason),
+      (region) => reasonLabel(region.reason),
     );
-    return [...byReason].map(([why, alike]) => {
-      return `${lead} ${nameRegions(alike, regions.length)}${why && `: ${why}`}${duration(alike, now)}.`;
+    return [...byReason].map(([reason, affected]) => {
+      return `${prefix} ${formatRegionList(affected, regions.length)}${reason && `: ${reason}`}${describeDuration(affected, now)}.`;
     });
   });
+
   const failing = regions.filter((region) => region.failing_unconfirmed);
   const awaiting = regions.filter((region) => region.awaiting_check);
-  if (failing.length > 0)
-    sentences.push(`Failing in ${nameRegions(failing, regions.length)}, not yet confirmed.`);
-  if (awaiting.length > 0)
+  if (failing.length > 0) {
+    sentences.push(`Failing in ${formatRegionList(failing, regions.length)}, not yet confirmed.`);
+  }
+  if (awaiting.length > 0) {
     sentences.push(
-      `Not checked from ${nameRegions(awaiting, regions.length)} since the failure started.`,
+      `Not checked from ${formatRegionList(awaiting, regions.length)} since the failure started.`,
     );
-  const up =
+  }
+
+  const upCount =
     regions.filter((region) => region.state === "up").length - failing.length - awaiting.length;
-  if (sentences.length === 0) return [`Checked every ${interval} from ${plural(up, "region")}.`];
-  return up > 0 ? [...sentences, `Up in ${up} of ${regions.length} regions.`] : sentences;
+  if (sentences.length === 0) {
+    return [`Checked every ${interval} from ${plural(upCount, "region")}.`];
+  }
+  return upCount > 0 ? [...sentences, `Up in ${upCount} of ${regions.length} regions.`] : sentences;
 }

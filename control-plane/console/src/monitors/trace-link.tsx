@@ -1,4 +1,4 @@
-// The id of a check's trace, which links to the target's tracing system if the monitor names one.
+// A check's trace ID, shown as a link if the monitor has a trace URL template.
 import type { JSX } from "preact";
 import type { CheckResult } from "../api/types";
 

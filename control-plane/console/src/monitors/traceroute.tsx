@@ -1,4 +1,4 @@
-// The routes from the regions to a target, side by side.
+// Shows traceroutes from each region to a monitor's target.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
@@ -10,35 +10,38 @@ import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card } from "../parts/page";
 
-const STATES: Record<string, State> = {
+const STATE_BY_OUTCOME: Record<string, State> = {
   connected: "up",
   refused: "down",
   unreachable: "down",
   no_answer: "down",
 };
-const stateOf = (path: RegionPath): State => STATES[path.end] ?? "unknown";
-const fails = (path: RegionPath): number => Number(stateOf(path) === "down");
 
-/** Shows nothing unless connecting has failed. */
-export function IncidentPaths({ id }: { id: string }): JSX.Element | null {
+const pathState = (path: RegionPath): State => STATE_BY_OUTCOME[path.end] ?? "unknown";
+const failureRank = (path: RegionPath): number => Number(pathState(path) === "down");
+
+/** Only incidents caused by connection failures have traceroutes. */
+export function IncidentTraceroutes({ id }: { id: string }): JSX.Element | null {
   const paths = useLoad("/incidents/{id}", { path: { id } }, 5).data?.paths;
   return paths?.length ? (
     <Card title="Traceroute">
-      <SideBySide paths={paths} />
+      <TracerouteList paths={paths} />
     </Card>
   ) : null;
 }
 
-export function Trace({ id }: { id: string }): JSX.Element {
-  const [traced, setTraced] = useState<{ id: string; paths: RegionPath[] }>();
-  const ask = async (): Promise<void> => {
-    setTraced({ id, paths: (await answer(api.POST("/monitors/{id}/trace", byId(id)))).items });
+export function TracerouteCard({ id }: { id: string }): JSX.Element {
+  const [result, setResult] = useState<{ id: string; paths: RegionPath[] }>();
+
+  const runTraceroute = async (): Promise<void> => {
+    setResult({ id, paths: (await answer(api.POST("/monitors/{id}/trace", byId(id)))).items });
   };
+
   return (
-    <Card title="Traceroute" aside={<Action act={ask}>Run traceroute</Action>}>
+    <Card title="Traceroute" aside={<Action act={runTraceroute}>Run traceroute</Action>}>
       <div role="status">
-        {traced?.id === id ? (
-          <SideBySide paths={traced.paths} />
+        {result?.id === id ? (
+          <TracerouteList paths={result.paths} />
         ) : (
           <p class="hint">Runs a TCP traceroute to the target from every region.</p>
         )}
@@ -47,21 +50,21 @@ export function Trace({ id }: { id: string }): JSX.Element {
   );
 }
 
-const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
+const TracerouteList = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
   <>
     <div class="paths">
       {[...paths]
-        .sort((a, b) => fails(b) - fails(a))
+        .sort((a, b) => failureRank(b) - failureRank(a))
         .map((path) => (
           <div key={`${path.region} ${path.address} ${path.at}`} class="sunken">
             <p>
-              <Glyph state={stateOf(path)} /> <b>{path.region}</b>{" "}
+              <Glyph state={pathState(path)} /> <b>{path.region}</b>{" "}
               {path.address && <code>{path.address}</code>}
             </p>
             <p>{path.summary}.</p>
             <ol>
               {path.hops.map((hop) => (
-                <Step key={hop.number} hop={hop} />
+                <HopRow key={hop.number} hop={hop} />
               ))}
             </ol>
             <small>{full(path.at)}</small>
@@ -78,7 +81,7 @@ const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
   </>
 );
 
-const Step = ({ hop }: { hop: Hop }): JSX.Element => (
+const HopRow = ({ hop }: { hop: Hop }): JSX.Element => (
   <li>
     <small>{hop.number}</small>
     {hop.address ? (

@@ -1,4 +1,4 @@
-// Fallback alerts: a channel's settings, and which agents cover it.
+// A channel's fallback alert settings, and the status of the agents that send those alerts.
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
@@ -12,12 +12,12 @@ import type {
 import { plural } from "../time";
 import type { State } from "../words";
 import { Badge } from "../parts/glyph";
-import { CheckField, TextField } from "../parts/inputs";
-import type { PickerProps } from "../parts/picker";
+import { CheckboxField, TextField } from "../parts/inputs";
+import type { FieldProps } from "../parts/picker";
 import { RegionPicker } from "../parts/resource-pickers";
 import { Time } from "../parts/time";
 
-const RELOAD_SECONDS = 5;
+const REFRESH_SECONDS = 5;
 
 const AGENT_STATES: Record<string, [State, string]> = {
   ready: ["up", "ready"],
@@ -27,14 +27,14 @@ const AGENT_STATES: Record<string, [State, string]> = {
   unsupported: ["degraded", "needs an upgrade"],
 };
 
-type Draft = Required<FallbackSettings>;
+type FallbackDraft = Required<FallbackSettings>;
 
 export const FALLBACK_FIELDS = ["fallback.regions", "fallback.after"];
 
 const supportsFallback = (kind: ChannelKind): boolean =>
   kind !== "email" && kind !== "alertmanager";
 
-export const fallbackDraft = (channel?: Channel): Draft => ({
+export const fallbackDraft = (channel?: Channel): FallbackDraft => ({
   regions: [],
   after: "",
   all_monitors: false,
@@ -43,16 +43,16 @@ export const fallbackDraft = (channel?: Channel): Draft => ({
 
 export const fallbackRequest = (
   kind: ChannelKind,
-  { regions, after, all_monitors }: Draft,
+  { regions, after, all_monitors }: FallbackDraft,
 ): FallbackSettings | null =>
   supportsFallback(kind) && regions.length > 0
     ? { regions, after: after.trim() || undefined, all_monitors }
     : null;
 
-interface FallbackFieldsProps extends Pick<PickerProps, "problems"> {
+interface FallbackFieldsProps extends Pick<FieldProps, "problems"> {
   kind: ChannelKind;
-  value: Draft;
-  change: (changes: Partial<Draft>) => void;
+  value: FallbackDraft;
+  change: (changes: Partial<FallbackDraft>) => void;
 }
 
 export function FallbackFields({
@@ -61,14 +61,17 @@ export function FallbackFields({
   change,
   problems,
 }: FallbackFieldsProps): JSX.Element {
-  if (!supportsFallback(kind))
+  if (!supportsFallback(kind)) {
     return (
       <p class="hint">
         For fallback alerts while HyperVerge is down, use a channel such as ntfy, Slack, PagerDuty
         or a webhook.
       </p>
     );
+  }
+
   const isEnabled = value.regions.length > 0;
+
   return (
     <>
       <div class="columns">
@@ -85,7 +88,7 @@ export function FallbackFields({
             label="Fallback delay"
             name="fallback.after"
             problems={problems}
-            empty="3m"
+            placeholder="3m"
             hint="How long HyperVerge must be down. At least 30s."
             value={value.after}
             change={(after) => change({ after })}
@@ -94,7 +97,7 @@ export function FallbackFields({
       </div>
       {isEnabled && (
         <div class="channel-options">
-          <CheckField
+          <CheckboxField
             label="Report all monitors in fallback alerts, not only those routed to this channel"
             value={value.all_monitors}
             change={(all_monitors) => change({ all_monitors })}
@@ -105,7 +108,7 @@ export function FallbackFields({
   );
 }
 
-function AgentLine({ agent }: { agent: FallbackAgent }): JSX.Element {
+function AgentRow({ agent }: { agent: FallbackAgent }): JSX.Element {
   const [state, label] = AGENT_STATES[agent.state] ?? ["unknown", agent.state];
   return (
     <p>
@@ -117,7 +120,7 @@ function AgentLine({ agent }: { agent: FallbackAgent }): JSX.Element {
   );
 }
 
-const MessageLine = ({ message }: { message: FallbackMessage }): JSX.Element => (
+const MessageRow = ({ message }: { message: FallbackMessage }): JSX.Element => (
   <p>
     <Time at={message.sent_at} now={now()} />{" "}
     <b>{message.title || `Test from ${message.region}`}</b> {message.text}
@@ -126,13 +129,14 @@ const MessageLine = ({ message }: { message: FallbackMessage }): JSX.Element => 
 );
 
 export function FallbackCoverage({ channel }: { channel: Channel }): JSX.Element | null {
-  const status = useLoad("/fallback", {}, RELOAD_SECONDS).data?.channels.find(
+  const status = useLoad("/fallback", {}, REFRESH_SECONDS).data?.channels.find(
     ({ id }) => id === channel.id,
   );
   if (!status) return null;
+
   return (
     <div class="whole fallback-coverage">
-      {channel.enabled && status.agents.map((agent) => <AgentLine key={agent.id} agent={agent} />)}
+      {channel.enabled && status.agents.map((agent) => <AgentRow key={agent.id} agent={agent} />)}
       {status.warnings.map((warning) => (
         <p key={warning} class="hint caution">
           {warning}
@@ -142,7 +146,7 @@ export function FallbackCoverage({ channel }: { channel: Channel }): JSX.Element
         <details>
           <summary>Messages from agents</summary>
           {status.messages.map((message) => (
-            <MessageLine key={message.id} message={message} />
+            <MessageRow key={message.id} message={message} />
           ))}
         </details>
       )}

@@ -1,8 +1,8 @@
-// Creates a channel, or changes its name, destination and reminders.
+// The form for creating or editing a notification channel.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
-import { defaultTeam, may } from "../api/me";
+import { defaultTeam, hasRole } from "../api/me";
 import {
   type Channel,
   type ChannelKind,
@@ -15,36 +15,41 @@ import {
   fallbackDraft,
   fallbackRequest,
 } from "./channel-fallback";
-import { KindChoice } from "./channel-icon";
+import { ChannelKindPicker } from "./channel-icon";
 import { ENTRIES, type Entry, byField, configOf, textsOf } from "../parts/channel-kinds";
-import { type Change, useDraft } from "../parts/use-draft";
+import { type UpdateDraft, useDraft } from "../parts/use-draft";
 import { Field, Form } from "../parts/form";
-import { CheckField, TextField, ZoneField } from "../parts/inputs";
+import { CheckboxField, TextField, TimeZoneField } from "../parts/inputs";
 import { SecretHint, SecretInput } from "../secrets/secret-input";
-import { SourceNote } from "../settings/sources";
+import { ManagedAsCodeNotice } from "../settings/sources";
 import { TeamField } from "../parts/team-fields";
 
-const RENAME =
+const RENAME_HINT =
   "Monitors, routes and SLOs are updated automatically. Update any config files that use the old name.";
 
-function Setting({
-  entry,
-  value,
-  change,
-}: {
+interface SettingInputProps {
   entry: Entry;
   value: string;
   change: (text: string) => void;
-}): JSX.Element {
-  if (entry.isFlag)
+}
+
+function SettingInput({ entry, value, change }: SettingInputProps): JSX.Element {
+  if (entry.isFlag) {
     return (
       <input type="checkbox" checked={value !== ""} onChange={() => change(value ? "" : "on")} />
     );
-  if (entry.isSecret)
+  }
+  if (entry.isSecret) {
     return (
-      <SecretInput isLong={entry.isLong} placeholder={entry.empty} value={value} change={change} />
+      <SecretInput
+        isMultiline={entry.isLong}
+        placeholder={entry.empty}
+        value={value}
+        change={change}
+      />
     );
-  if (entry.isLong)
+  }
+  if (entry.isLong) {
     return (
       <textarea
         rows={4}
@@ -54,6 +59,8 @@ function Setting({
         onInput={(event) => change(event.currentTarget.value)}
       />
     );
+  }
+
   return (
     <input
       spellcheck={false}
@@ -64,36 +71,37 @@ function Setting({
   );
 }
 
-type Options = Required<Pick<Channel, "default" | "team" | "send_resolved" | "include_response">>;
+type ChannelOptions = Required<
+  Pick<Channel, "default" | "team" | "send_resolved" | "include_response">
+>;
 
-const optionsOf = (channel?: Channel): Options => ({
+const channelOptions = (channel?: Channel): ChannelOptions => ({
   default: channel?.default ?? !defaultTeam(),
   team: channel?.team ?? defaultTeam() ?? "",
   send_resolved: channel?.send_resolved ?? true,
   include_response: channel?.include_response ?? false,
 });
 
-const OptionFields = ({
-  value,
-  change,
-}: {
-  value: Options;
-  change: Change<Options>;
-}): JSX.Element => (
+interface OptionFieldsProps {
+  value: ChannelOptions;
+  change: UpdateDraft<ChannelOptions>;
+}
+
+const OptionFields = ({ value, change }: OptionFieldsProps): JSX.Element => (
   <div class="channel-options">
     <TeamField
       value={value.team}
       change={(team) => change({ team, default: value.default && !team })}
     />
-    {may("editor") && (
-      <CheckField
+    {hasRole("editor") && (
+      <CheckboxField
         label="Default channel (used when a monitor has no channel or matching route)"
         value={value.default}
-        change={(isOn) => change({ default: isOn })}
+        change={(isChecked) => change({ default: isChecked })}
       />
     )}
     <div data-field="send_resolved">
-      <CheckField
+      <CheckboxField
         label="Send recovery notifications"
         value={value.send_resolved}
         change={(send_resolved) => change({ send_resolved })}
@@ -101,7 +109,7 @@ const OptionFields = ({
       <p class="hint">Turn this off for ticket systems that open a new ticket for every message.</p>
     </div>
     <div data-field="include_response">
-      <CheckField
+      <CheckboxField
         label="Include a response excerpt in alerts"
         value={value.include_response}
         change={(include_response) => change({ include_response })}
@@ -115,56 +123,69 @@ const OptionFields = ({
 
 interface ChannelFormProps {
   channel?: Channel;
-  /** For the first channel: it has a name already, and no options. Its caller sends a test message. */
-  isFirst?: boolean;
-  /** Gets a new channel, with the signing secret of a webhook. */
-  close: (made?: CreatedChannel) => void;
+  /** Shows the simplified form for the setup guide, with a default name and no advanced options. */
+  isOnboarding?: boolean;
+  /** Called with the channel if one was created, including a webhook's signing secret. */
+  close: (created?: CreatedChannel) => void;
 }
 
-export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.Element {
-  const [opened, setOpened] = useState(channel);
-  // A new installation may have no mail server yet.
+export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps): JSX.Element {
+  const [original, setOriginal] = useState(channel);
+
+  // The setup guide defaults to a webhook, because SMTP may not be configured yet.
   const [kind, setKind] = useState<ChannelKind>(
-    channelKindValues.find((one) => one === channel?.kind) ?? (isFirst ? "webhook" : "email"),
+    channelKindValues.find((candidate) => candidate === channel?.kind) ??
+      (isOnboarding ? "webhook" : "email"),
   );
-  const [name, setName] = useState(channel?.name ?? (isFirst ? "on-call" : ""));
-  const [typed, setTyped] = useState(() => textsOf(channel?.config ?? {}));
-  const [every, setEvery] = useState(channel?.remind_every ?? "");
+  const [name, setName] = useState(channel?.name ?? (isOnboarding ? "on-call" : ""));
+  const [configInputs, setConfigInputs] = useState(() => textsOf(channel?.config ?? {}));
+  const [reminderInterval, setReminderInterval] = useState(channel?.remind_every ?? "");
   const [zone, setZone] = useState(channel?.time_zone ?? "");
-  const [options, changeOptions] = useDraft(() => optionsOf(channel));
+  const [options, changeOptions] = useDraft(() => channelOptions(channel));
   const [fallback, changeFallback] = useDraft(() => fallbackDraft(channel));
-  // A change of other fields, such as the templates, is no conflict.
-  const edited = (one?: Channel): string =>
+
+  // Concurrent edits only conflict if they affect a field in this form.
+  const serialiseEditableFields = (version?: Channel): string =>
     JSON.stringify([
-      one?.name,
-      one?.config,
-      one?.remind_every,
-      one?.time_zone,
-      one?.fallback,
-      optionsOf(one),
+      version?.name,
+      version?.config,
+      version?.remind_every,
+      version?.time_zone,
+      version?.fallback,
+      channelOptions(version),
     ]);
-  if (channel?.revision !== opened?.revision && edited(channel) === edited(opened))
-    setOpened(channel);
-  const send = async (): Promise<void> => {
+
+  if (
+    channel?.revision !== original?.revision &&
+    serialiseEditableFields(channel) === serialiseEditableFields(original)
+  ) {
+    setOriginal(channel);
+  }
+
+  const handleSubmit = async (): Promise<void> => {
     const body = {
       name,
-      config: configOf(kind, typed),
-      remind_every: every.trim() || null,
+      config: configOf(kind, configInputs),
+      remind_every: reminderInterval.trim() || null,
       time_zone: zone.trim() || null,
       fallback: fallbackRequest(kind, fallback),
       ...options,
     };
-    if (!opened) return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
-    await api.PATCH("/channels/{id}", { ...byId(opened.id, opened.revision), body });
+    if (!original) return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
+
+    await api.PATCH("/channels/{id}", { ...byId(original.id, original.revision), body });
     close();
   };
+
   const entries = ENTRIES[kind];
+  const addLabel = isOnboarding ? "Add and send a test" : "Add";
+
   return (
     <Form
-      send={send}
-      submit={channel ? "Save" : isFirst ? "Add and send a test" : "Add"}
-      cancel={isFirst && !channel ? undefined : () => close()}
-      explain={(problems) => byField(problems, kind, typed)}
+      send={handleSubmit}
+      submit={channel ? "Save" : addLabel}
+      cancel={isOnboarding && !channel ? undefined : () => close()}
+      explain={(problems) => byField(problems, kind, configInputs)}
       shown={[
         "name",
         "remind_every",
@@ -175,14 +196,14 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
     >
       {(problems) => (
         <>
-          <SourceNote source={channel?.source} />
-          {/* One kind's token or address must not go to another kind's service. */}
+          <ManagedAsCodeNotice source={channel?.source} />
+          {/* Clear the settings when the type changes, so credentials never reach the wrong service. */}
           {!channel && (
-            <KindChoice
+            <ChannelKindPicker
               value={kind}
-              choose={(next) => {
-                if (next !== kind) setTyped({});
-                setKind(next);
+              onSelect={(newKind) => {
+                if (newKind !== kind) setConfigInputs({});
+                setKind(newKind);
               }}
             />
           )}
@@ -192,7 +213,7 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
               name="name"
               problems={problems}
               example={channel ? undefined : "on-call"}
-              hint={channel && name !== channel.name ? RENAME : undefined}
+              hint={channel && name !== channel.name ? RENAME_HINT : undefined}
               value={name}
               change={setName}
             />
@@ -204,23 +225,23 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
                 problems={problems}
                 example={entry.example}
                 hint={
-                  typed[entry.name]?.includes("__redacted__")
+                  configInputs[entry.name]?.includes("__redacted__")
                     ? "Leave unchanged to keep the saved secret."
                     : entry.hint
                 }
               >
-                <Setting
+                <SettingInput
                   entry={entry}
-                  value={typed[entry.name] ?? ""}
-                  change={(text) => setTyped({ ...typed, [entry.name]: text })}
+                  value={configInputs[entry.name] ?? ""}
+                  change={(text) => setConfigInputs({ ...configInputs, [entry.name]: text })}
                 />
               </Field>
             ))}
           </div>
-          {!isFirst && (
+          {!isOnboarding && (
             <>
               {entries.some((entry) => entry.isSecret) && (
-                <SecretHint fields="Tokens, keys and webhook URLs" />
+                <SecretHint fieldNames="Tokens, keys and webhook URLs" />
               )}
               <div class="columns">
                 <TextField
@@ -228,23 +249,23 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
                   name="remind_every"
                   problems={problems}
                   example="15m"
-                  empty="Never"
+                  placeholder="Never"
                   hint="Repeats the alert until the incident is acknowledged."
-                  value={every}
-                  change={setEvery}
+                  value={reminderInterval}
+                  change={setReminderInterval}
                 />
-                <ZoneField
+                <TimeZoneField
                   label="Time zone"
                   name="time_zone"
                   problems={problems}
-                  empty="UTC"
+                  placeholder="UTC"
                   hint="Used for timestamps in notifications."
                   value={zone}
                   change={setZone}
                 />
               </div>
               <OptionFields value={options} change={changeOptions} />
-              {may("admin") && (
+              {hasRole("admin") && (
                 <FallbackFields
                   kind={kind}
                   value={fallback}
@@ -260,9 +281,13 @@ export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.
   );
 }
 
-export const NewSecret = ({ of }: { of?: CreatedChannel }): JSX.Element | null =>
-  of?.secret ? (
+interface SigningSecretNoticeProps {
+  channel?: CreatedChannel;
+}
+
+export const SigningSecretNotice = ({ channel }: SigningSecretNoticeProps): JSX.Element | null =>
+  channel?.secret ? (
     <p role="status" class="message">
-      Copy the webhook signing secret now. It won't be shown again: <code>{of.secret}</code>
+      Copy the webhook signing secret now. It won't be shown again: <code>{channel.secret}</code>
     </p>
   ) : null;

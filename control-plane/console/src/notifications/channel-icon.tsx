@@ -1,7 +1,5 @@
-// The icon of each kind of channel.
-//
-// Brand icons are from Font Awesome Free (CC BY 4.0), which allows them to stand for their own service. A kind without
-// an icon under such a licence has a neutral one.
+// Icons for notification channels. Brand icons are from Font Awesome Free (CC BY 4.0), and may only
+// represent their own service. Services without a freely licensed logo use a generic icon.
 import {
   type IconDefinition,
   faDiscord,
@@ -50,13 +48,16 @@ const ICONS: Record<string, IconDefinition | LucideIcon> = {
 
 export function ChannelIcon({ kind }: { kind: string }): JSX.Element {
   const Icon = ICONS[kind] ?? Bell;
-  if (!("iconName" in Icon))
+  if (!("iconName" in Icon)) {
     return (
       <span class="emblem">
         <Icon aria-hidden="true" />
       </span>
     );
+  }
+
   const [width, height, , , path] = Icon.icon;
+
   return (
     <span class="emblem">
       <svg viewBox={`0 0 ${width} ${height}`} fill="currentColor" aria-hidden="true">
@@ -66,17 +67,21 @@ export function ChannelIcon({ kind }: { kind: string }): JSX.Element {
   );
 }
 
-export const KindChoice = ({
-  value,
-  choose,
-}: {
+interface ChannelKindPickerProps {
   value: ChannelKind;
-  choose: (kind: ChannelKind) => void;
-}): JSX.Element => (
+  onSelect: (kind: ChannelKind) => void;
+}
+
+export const ChannelKindPicker = ({ value, onSelect }: ChannelKindPickerProps): JSX.Element => (
   <div>
     <fieldset class="channel-kinds" aria-label="Type">
       {KINDS.map(([kind, name]) => (
-        <button key={kind} type="button" aria-pressed={kind === value} onClick={() => choose(kind)}>
+        <button
+          key={kind}
+          type="button"
+          aria-pressed={kind === value}
+          onClick={() => onSelect(kind)}
+        >
           <ChannelIcon kind={kind} />
           {name}
         </button>

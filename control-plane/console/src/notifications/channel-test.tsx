@@ -1,22 +1,30 @@
-// A test message, and what each recipient answered.
+// Sends a test notification and shows the result for each recipient.
 import type { JSX } from "preact";
 import { answer, api, byId } from "../api/client";
-import type { ChannelTest } from "../api/types";
-import { AllowReceiver } from "../regions/egress-help";
+import type { ChannelTest, ChannelTestResult } from "../api/types";
+import { BlockedReceiverHelp } from "../regions/egress-help";
 
 export const sendTest = (id: string): Promise<ChannelTest> =>
   answer(api.POST("/channels/{id}/test", byId(id)));
 
-export const TestAnswers = ({ name, test }: { name: string; test: ChannelTest }): JSX.Element => (
+interface ChannelTestResultsProps {
+  name: string;
+  test: ChannelTest;
+}
+
+export const ChannelTestResults = ({ name, test }: ChannelTestResultsProps): JSX.Element => (
   <div class="test-answers">
     <p role="status" class={test.accepted ? "" : "rule"}>
-      {test.results
-        .map(
-          (one) =>
-            `${one.recipient || name}${one.region ? ` from ${one.region}` : ""}: ${one.accepted ? "test delivered" : (one.error ?? "rejected")}`,
-        )
-        .join("; ")}
+      {test.results.map((result) => describeResult(result, name)).join("; ")}
     </p>
-    <AllowReceiver address={test.results.find((one) => !one.accepted)?.blocked_destination} />
+    <BlockedReceiverHelp
+      address={test.results.find((result) => !result.accepted)?.blocked_destination}
+    />
   </div>
 );
+
+function describeResult(result: ChannelTestResult, channelName: string): string {
+  const origin = result.region ? ` from ${result.region}` : "";
+  const outcome = result.accepted ? "test delivered" : (result.error ?? "rejected");
+  return `${result.recipient || channelName}${origin}: ${outcome}`;
+}

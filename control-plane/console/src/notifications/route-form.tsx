@@ -1,4 +1,4 @@
-// Creates or changes a route.
+// The form for creating or editing an alert route.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
@@ -17,23 +17,26 @@ import {
   subjectKindValues,
 } from "../api/types";
 import { Form, type Problems } from "../parts/form";
-import { CheckGroup, LOCAL_ZONE, TextField, ZoneField } from "../parts/inputs";
-import { ChannelPicker, LabelPicker, Matches } from "../parts/resource-pickers";
-import { Repeated } from "../parts/field-list";
-import { SourceNote } from "../settings/sources";
+import { CheckboxGroup, LOCAL_ZONE, TextField, TimeZoneField } from "../parts/inputs";
+import { ChannelPicker, LabelPicker, MatchingMonitors } from "../parts/resource-pickers";
+import { FieldList } from "../parts/field-list";
+import { ManagedAsCodeNotice } from "../settings/sources";
 
-export const SCOPES: Record<Scope, string> = {
+export const SCOPE_LABELS: Record<Scope, string> = {
   local: "some regions (below quorum)",
   regional: "a quorum of regions",
   global: "all regions",
 };
-export const SUBJECTS: Partial<Record<SubjectKind, string>> = {
+
+export const SUBJECT_LABELS: Partial<Record<SubjectKind, string>> = {
   objective: "SLO",
   database: "Installation",
 };
-export const DAYS = Object.fromEntries(
+
+export const DAY_LABELS = Object.fromEntries(
   dayValues.map((day) => [day, day.charAt(0).toUpperCase() + day.slice(1, 3)]),
 );
+
 const OFFICE_HOURS: RouteHours = {
   on: dayValues.slice(0, 5),
   from: "09:00",
@@ -47,42 +50,42 @@ interface SectionProps<T> {
   problems: Problems;
 }
 
-const Match = ({ value, change, problems }: SectionProps<RouteMatch>): JSX.Element => (
+const MatchFields = ({ value, change, problems }: SectionProps<RouteMatch>): JSX.Element => (
   <fieldset>
     <legend>Incidents</legend>
     <LabelPicker
       label="Labels"
       name="match.labels"
       problems={problems}
-      empty="All monitors"
+      placeholder="All monitors"
       hint="A monitor must have all of these labels. team:* matches any team."
       value={value.labels ?? {}}
       change={(labels) => change({ ...value, labels })}
     />
     {(!value.subject?.length || value.subject.includes("monitor")) && (
-      <Matches labels={value.labels} />
+      <MatchingMonitors labels={value.labels} />
     )}
     <div class="columns">
-      <CheckGroup
+      <CheckboxGroup
         label="Severity"
         hint="Leave empty to match any severity."
         options={severityValues}
         value={value.severity ?? []}
         change={(severity) => change({ ...value, severity })}
       />
-      <CheckGroup
+      <CheckboxGroup
         label="Scope"
         hint="Leave empty to match any incident that reaches quorum."
         options={scopeValues}
-        words={SCOPES}
+        optionLabels={SCOPE_LABELS}
         value={value.scope ?? []}
         change={(scope) => change({ ...value, scope })}
       />
-      <CheckGroup
+      <CheckboxGroup
         label="Incident type"
         hint="Leave empty to match monitor incidents only."
         options={subjectKindValues}
-        words={SUBJECTS}
+        optionLabels={SUBJECT_LABELS}
         value={value.subject ?? []}
         change={(subject) => change({ ...value, subject })}
       />
@@ -90,16 +93,19 @@ const Match = ({ value, change, problems }: SectionProps<RouteMatch>): JSX.Eleme
   </fieldset>
 );
 
-const Escalation = ({ problems, ...list }: SectionProps<EscalationStep[]>): JSX.Element => (
+const EscalationFields = ({
+  problems,
+  ...listProps
+}: SectionProps<EscalationStep[]>): JSX.Element => (
   <fieldset data-field="escalate">
     <legend>
       Escalation <small>if the incident is not acknowledged</small>
     </legend>
-    <Repeated<EscalationStep>
-      {...list}
-      noun="Step"
-      add="Add a step"
-      blank={{ after: "", channels: [] }}
+    <FieldList<EscalationStep>
+      {...listProps}
+      itemLabel="Step"
+      addLabel="Add a step"
+      emptyItem={{ after: "", channels: [] }}
     >
       {(step, change, index) => (
         <div class="columns">
@@ -121,23 +127,23 @@ const Escalation = ({ problems, ...list }: SectionProps<EscalationStep[]>): JSX.
           />
         </div>
       )}
-    </Repeated>
+    </FieldList>
   </fieldset>
 );
 
-const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element => (
+const ActiveHoursFields = ({ problems, ...listProps }: SectionProps<RouteHours[]>): JSX.Element => (
   <fieldset data-field="hours">
     <legend>
       Active hours <small>always active by default</small>
     </legend>
-    <Repeated {...list} noun="Period" add="Add a period" blank={OFFICE_HOURS}>
+    <FieldList {...listProps} itemLabel="Period" addLabel="Add a period" emptyItem={OFFICE_HOURS}>
       {(hours, change, index) => (
         <>
-          <CheckGroup
+          <CheckboxGroup
             label="Days"
             hint="Leave empty for every day."
             options={dayValues}
-            words={DAYS}
+            optionLabels={DAY_LABELS}
             value={hours.on ?? []}
             change={(on) => change({ on })}
           />
@@ -146,7 +152,7 @@ const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element =
               label="From"
               name={`hours[${index}].from`}
               problems={problems}
-              empty="00:00"
+              placeholder="00:00"
               example="09:00"
               value={hours.from ?? ""}
               change={(from) => change({ from: from || undefined })}
@@ -155,12 +161,12 @@ const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element =
               label="Until"
               name={`hours[${index}].until`}
               problems={problems}
-              empty="00:00"
+              placeholder="00:00"
               example="17:00"
               value={hours.until ?? ""}
               change={(until) => change({ until: until || undefined })}
             />
-            <ZoneField
+            <TimeZoneField
               label="Time zone"
               name={`hours[${index}].time_zone`}
               problems={problems}
@@ -170,24 +176,29 @@ const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element =
           </div>
         </>
       )}
-    </Repeated>
+    </FieldList>
   </fieldset>
 );
 
 export function RouteForm({ route, close }: { route?: Route; close: () => void }): JSX.Element {
-  // The draft keeps the revision that was opened, so the API refuses to overwrite a newer one.
+  // The draft keeps its original revision, so that the API can detect concurrent edits.
   const [draft, setDraft] = useState<NewRoute>(
     route ?? { name: "", channels: [], match: { labels: defaultLabels() } },
   );
-  const change = (part: Partial<NewRoute>): void => setDraft((before) => ({ ...before, ...part }));
+
+  const change = (changes: Partial<NewRoute>): void =>
+    setDraft((previous) => ({ ...previous, ...changes }));
+
   const { escalate = [], hours = [] } = draft;
-  const send = async (): Promise<void> => {
+
+  const handleSubmit = async (): Promise<void> => {
     await (route
       ? api.PUT("/routes/{id}", { ...byId(route.id), body: draft })
       : api.POST("/routes", { body: draft }));
     close();
   };
-  const shown = [
+
+  const inlineErrorFields = [
     "name",
     "channels",
     "match.labels",
@@ -198,10 +209,16 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
       ["from", "until", "time_zone"].map((field) => `hours[${index}].${field}`),
     ),
   ];
+
   return (
     <div class="sunken whole">
-      <SourceNote source={route?.source} />
-      <Form send={send} submit={route ? "Save" : "Create route"} cancel={close} shown={shown}>
+      <ManagedAsCodeNotice source={route?.source} />
+      <Form
+        send={handleSubmit}
+        submit={route ? "Save" : "Create route"}
+        cancel={close}
+        shown={inlineErrorFields}
+      >
         {(problems) => (
           <>
             <div class="columns">
@@ -221,17 +238,17 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
                 change={(channels) => change({ channels })}
               />
             </div>
-            <Match
+            <MatchFields
               problems={problems}
               value={draft.match ?? {}}
               change={(match) => change({ match })}
             />
-            <Escalation
+            <EscalationFields
               problems={problems}
               value={escalate}
               change={(steps) => change({ escalate: steps })}
             />
-            <Hours
+            <ActiveHoursFields
               problems={problems}
               value={hours}
               change={(periods) => change({ hours: periods })}

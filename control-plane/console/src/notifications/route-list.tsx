@@ -1,4 +1,4 @@
-// The routes: which incidents go to which channels.
+// Lists the routes that determine which channels receive each alert.
 import { Split } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -6,57 +6,72 @@ import { api, byId } from "../api/client";
 import { useAll } from "../api/load";
 import { mayCreate, mayEdit } from "../api/me";
 import type { Route, RouteHours, RouteMatch } from "../api/types";
-import { labelTexts } from "../parts/picker-input";
-import { useAdding } from "../parts/use-add-form";
+import { formatLabels } from "../parts/picker-input";
+import { useAddForm } from "../parts/use-add-form";
 import { Action } from "../parts/form";
 import { Card, Nothing } from "../parts/page";
-import { Matches } from "../parts/resource-pickers";
-import { DAYS, RouteForm, SCOPES, SUBJECTS } from "./route-form";
-import { RouteTester, stepText } from "./route-tester";
+import { MatchingMonitors } from "../parts/resource-pickers";
+import { DAY_LABELS, RouteForm, SCOPE_LABELS, SUBJECT_LABELS } from "./route-form";
+import { RouteTester, describeEscalationStep } from "./route-tester";
 
-function matchText({ labels = {}, severity = [], scope = [], subject = [] }: RouteMatch): string {
-  const either = (lead: string, words: string[]): string =>
-    words.length > 0 ? `${lead} ${words.join(" or ")}` : "";
-  const about =
+function describeMatch({
+  labels = {},
+  severity = [],
+  scope = [],
+  subject = [],
+}: RouteMatch): string {
+  const listAlternatives = (prefix: string, values: string[]): string =>
+    values.length > 0 ? `${prefix} ${values.join(" or ")}` : "";
+
+  const subjectText =
     subject.length > 0
-      ? either(
+      ? listAlternatives(
           "Incident type:",
-          subject.map((word) => SUBJECTS[word] ?? word),
+          subject.map((value) => SUBJECT_LABELS[value] ?? value),
         )
       : "Monitor incidents";
+
   return [
-    about,
-    labelTexts(labels).join(", "),
-    either("severity", severity),
-    either(
+    subjectText,
+    formatLabels(labels).join(", "),
+    listAlternatives("severity", severity),
+    listAlternatives(
       "failing in",
-      scope.map((word) => SCOPES[word]),
+      scope.map((value) => SCOPE_LABELS[value]),
     ),
   ]
     .filter(Boolean)
     .join(" · ");
 }
 
-const hoursText = ({ on = [], from, until, time_zone }: RouteHours): string =>
-  `${on.map((day) => DAYS[day]).join(", ") || "Every day"}, ${from} to ${until} (${time_zone})`;
+const describeHours = ({ on = [], from, until, time_zone }: RouteHours): string =>
+  `${on.map((day) => DAY_LABELS[day]).join(", ") || "Every day"}, ${from} to ${until} (${time_zone})`;
 
-function RouteLine({ route, reload }: { route: Route; reload: () => void }): JSX.Element {
-  const [isOpen, setOpen] = useState(false);
+function RouteRow({ route, reload }: { route: Route; reload: () => void }): JSX.Element {
+  const [isEditing, setEditing] = useState(false);
+
   const remove = async (): Promise<void> => {
     await api.DELETE("/routes/{id}", byId(route.id));
     reload();
   };
+
   const { labels = {}, subject = [] } = route.match;
   const isForMonitors = subject.length === 0 || subject.includes("monitor");
-  const details = [...(route.escalate ?? []).map(stepText), ...(route.hours ?? []).map(hoursText)];
+  const details = [
+    ...(route.escalate ?? []).map(describeEscalationStep),
+    ...(route.hours ?? []).map(describeHours),
+  ];
+
   return (
     <li id={route.id} class="channel resource">
       <span class="emblem">
         <Split aria-hidden="true" />
       </span>
       <div class="grow">
-        <b>{route.name}</b> <small class="message">{matchText(route.match)}</small>
-        {isForMonitors && !isOpen && Object.keys(labels).length > 0 && <Matches labels={labels} />}
+        <b>{route.name}</b> <small class="message">{describeMatch(route.match)}</small>
+        {isForMonitors && !isEditing && Object.keys(labels).length > 0 && (
+          <MatchingMonitors labels={labels} />
+        )}
       </div>
       <span class="grow">
         Notifies <b>{route.channels.join(", ")}</b>{" "}
@@ -71,8 +86,8 @@ function RouteLine({ route, reload }: { route: Route; reload: () => void }): JSX
           <button
             type="button"
             class="button small"
-            aria-expanded={isOpen}
-            onClick={() => setOpen(!isOpen)}
+            aria-expanded={isEditing}
+            onClick={() => setEditing(!isEditing)}
           >
             Edit
           </button>
@@ -87,11 +102,11 @@ function RouteLine({ route, reload }: { route: Route; reload: () => void }): JSX
           Delete
         </Action>
       </span>
-      {isOpen && (
+      {isEditing && (
         <RouteForm
           route={route}
           close={() => {
-            setOpen(false);
+            setEditing(false);
             reload();
           }}
         />
@@ -100,16 +115,18 @@ function RouteLine({ route, reload }: { route: Route; reload: () => void }): JSX
   );
 }
 
-export function Routes(): JSX.Element {
+export function RouteList(): JSX.Element {
   const { data, error, reload } = useAll("/routes", 10);
-  const [isAdding, setAdding] = useAdding("route");
-  const add = mayCreate() && !isAdding && (
+  const [isAdding, setAdding] = useAddForm("route");
+
+  const addButton = mayCreate() && !isAdding && (
     <button type="button" class="button" onClick={() => setAdding(true)}>
       Add a route
     </button>
   );
+
   return (
-    <Card id="routes" title="Routes" aside={add}>
+    <Card id="routes" title="Routes" aside={addButton}>
       {isAdding && (
         <RouteForm
           close={() => {
@@ -121,7 +138,7 @@ export function Routes(): JSX.Element {
       {data?.length ? (
         <ul class="lines">
           {data.map((route) => (
-            <RouteLine key={route.id} route={route} reload={reload} />
+            <RouteRow key={route.id} route={route} reload={reload} />
           ))}
         </ul>
       ) : (

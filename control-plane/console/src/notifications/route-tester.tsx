@@ -1,4 +1,4 @@
-// Asks who would be notified of an incident. It sends nothing.
+// Simulates alert routing for an incident, without sending any notifications.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
@@ -17,37 +17,42 @@ import { duration, full } from "../time";
 import { Field, Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField } from "../parts/inputs";
 import { LabelPicker, MonitorPicker } from "../parts/resource-pickers";
-import { SCOPES, SUBJECTS } from "./route-form";
+import { SCOPE_LABELS, SUBJECT_LABELS } from "./route-form";
 
-export const stepText = ({ after, channels }: EscalationStep): string =>
+export const describeEscalationStep = ({ after, channels }: EscalationStep): string =>
   `after ${duration(after)}: ${channels.join(", ")}`;
 
-function dependencyText({ name, suppresses, is_down }: RouteDependency): string {
-  if (!suppresses)
+function describeDependency({ name, suppresses, is_down }: RouteDependency): string {
+  if (!suppresses) {
     return `The dependency ${name} has a lower severity or is silenced in another team, so it does not suppress this alert.`;
+  }
+
   return is_down
     ? `The dependency ${name} is down, and suppresses this alert.`
     : `The dependency ${name} suppresses this alert while it is down.`;
 }
 
+interface RecipientsProps {
+  result: RouteTested;
+}
+
 function Recipients({
-  tested: { told, channels, why, hold, dependencies, routes },
-}: {
-  tested: RouteTested;
-}): JSX.Element {
+  result: { told: recipientSource, channels, why: reason, hold: suppression, dependencies, routes },
+}: RecipientsProps): JSX.Element {
   return (
     <div role="status">
       <p>
         <b>
           {channels.length > 0
-            ? `Would notify ${channels.join(", ")}${told === "defaults" ? " (default)" : ""}.`
-            : `No alert would be sent${why ? `: ${why}` : "."}`}
+            ? `Would notify ${channels.join(", ")}${recipientSource === "defaults" ? " (default)" : ""}.`
+            : `No alert would be sent${reason ? `: ${reason}` : "."}`}
         </b>
       </p>
-      {channels.length > 0 && why && <p class="hint caution">Note: {why}.</p>}
-      {hold && (
+      {channels.length > 0 && reason && <p class="hint caution">Note: {reason}.</p>}
+      {suppression && (
         <p class="hint caution">
-          The {hold.kind} "{hold.name}" suppresses this alert until {full(hold.until)}.
+          The {suppression.kind} "{suppression.name}" suppresses this alert until{" "}
+          {full(suppression.until)}.
         </p>
       )}
       {dependencies?.map((dependency) => (
@@ -55,14 +60,14 @@ function Recipients({
           key={dependency.name}
           class={dependency.suppresses && dependency.is_down ? "hint caution" : "hint"}
         >
-          {dependencyText(dependency)}
+          {describeDependency(dependency)}
         </p>
       ))}
       {routes.map((route) => (
         <p key={route.name}>
           <b>{route.name}</b>{" "}
           {route.matches
-            ? `matches: ${[route.channels.join(", "), ...(route.escalate ?? []).map(stepText)].join("; ")}`
+            ? `matches: ${[route.channels.join(", "), ...(route.escalate ?? []).map(describeEscalationStep)].join("; ")}`
             : `does not match: ${route.reasons.join("; ")}`}
         </p>
       ))}
@@ -70,19 +75,24 @@ function Recipients({
   );
 }
 
-function Question({ routes }: { routes?: Route[] }): JSX.Element {
-  const [asked, setAsked] = useState<RouteTest>({});
-  const [last, setLast] = useState<{ question: string; tested: RouteTested }>();
-  const change = (part: RouteTest): void => setAsked((before) => ({ ...before, ...part }));
-  // An answer is shown only while its question and the routes stay the same.
-  const question = JSON.stringify([asked, routes]);
-  const send = async (): Promise<void> => {
-    const body = { ...asked, at: asked.at ? new Date(asked.at).toISOString() : null };
-    setLast({ question, tested: await answer(api.POST("/routes/test", { body })) });
+function RouteTestForm({ routes }: { routes?: Route[] }): JSX.Element {
+  const [draft, setDraft] = useState<RouteTest>({});
+  const [lastTest, setLastTest] = useState<{ requestKey: string; result: RouteTested }>();
+
+  const change = (changes: RouteTest): void =>
+    setDraft((previous) => ({ ...previous, ...changes }));
+
+  // Used to hide an outdated result when the form or the routes change.
+  const requestKey = JSON.stringify([draft, routes]);
+
+  const handleSubmit = async (): Promise<void> => {
+    const body = { ...draft, at: draft.at ? new Date(draft.at).toISOString() : null };
+    setLastTest({ requestKey, result: await answer(api.POST("/routes/test", { body })) });
   };
+
   return (
     <>
-      <Form send={send} submit="Test routing" shown={["monitor", "labels", "at"]}>
+      <Form send={handleSubmit} submit="Test routing" shown={["monitor", "labels", "at"]}>
         {(problems) => (
           <>
             <div class="columns">
@@ -90,14 +100,14 @@ function Question({ routes }: { routes?: Route[] }): JSX.Element {
                 label="Monitor"
                 name="monitor"
                 problems={problems}
-                value={asked.monitor ? [asked.monitor] : []}
+                value={draft.monitor ? [draft.monitor] : []}
                 change={(names) => change({ monitor: names.at(-1) })}
               />
               <LabelPicker
                 label="Or labels"
                 name="labels"
                 problems={problems}
-                value={asked.labels ?? {}}
+                value={draft.labels ?? {}}
                 change={(labels) =>
                   change({ labels: Object.keys(labels).length > 0 ? labels : null })
                 }
@@ -108,31 +118,31 @@ function Question({ routes }: { routes?: Route[] }): JSX.Element {
                 label="Incident type"
                 name="subject"
                 options={subjectKindValues}
-                words={SUBJECTS}
-                value={asked.subject ?? "monitor"}
+                optionLabels={SUBJECT_LABELS}
+                value={draft.subject ?? "monitor"}
                 change={(subject) => change({ subject })}
               />
               <SelectField
                 label="Status"
                 name="verdict"
                 options={failingVerdictValues}
-                value={asked.verdict ?? "down"}
+                value={draft.verdict ?? "down"}
                 change={(verdict) => change({ verdict })}
               />
               <SelectField
                 label="Scope"
                 name="scope"
                 options={scopeValues}
-                words={SCOPES}
-                value={asked.scope ?? "global"}
+                optionLabels={SCOPE_LABELS}
+                value={draft.scope ?? "global"}
                 change={(scope) => change({ scope })}
               />
               <SelectField
                 label="Severity"
                 name="severity"
                 options={["", ...severityValues]}
-                words={{ "": "automatic" }}
-                value={asked.severity ?? ""}
+                optionLabels={{ "": "automatic" }}
+                value={draft.severity ?? ""}
                 change={(severity) => change({ severity: severity || null })}
               />
               <Field
@@ -150,7 +160,7 @@ function Question({ routes }: { routes?: Route[] }): JSX.Element {
           </>
         )}
       </Form>
-      {last?.question === question && <Recipients tested={last.tested} />}
+      {lastTest?.requestKey === requestKey && <Recipients result={lastTest.result} />}
     </>
   );
 }
@@ -160,7 +170,7 @@ export function RouteTester({ routes }: { routes?: Route[] }): JSX.Element {
   return (
     <details class="sunken" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Who would be notified?</summary>
-      {isOpen && <Question routes={routes} />}
+      {isOpen && <RouteTestForm routes={routes} />}
     </details>
   );
 }

@@ -1,43 +1,48 @@
-// The first step: an agent is online.
+// Step 1 of the setup guide: install an agent.
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { askNow, live } from "../api/board";
-import { may } from "../api/me";
+import { hasRole } from "../api/me";
 import type { Agent } from "../api/types";
-import { Enrol } from "../regions/enrolment-form";
+import { EnrolmentForm } from "../regions/enrolment-form";
 import { Glyph } from "../parts/glyph";
 import { Nothing } from "../parts/page";
 import { plural } from "../time";
-import { ownAgent } from "./single-host";
-import { Step } from "./step";
+import { expectsLocalAgent } from "./single-host";
+import { SetupStep } from "./step";
 
-export function AgentStep({
-  online,
-  error,
-}: {
-  online: Agent[] | undefined;
+interface AgentStepProps {
+  onlineAgents: Agent[] | undefined;
   error: string;
-}): JSX.Element {
-  const isDone = Boolean(online?.length);
+}
+
+export function AgentStep({ onlineAgents, error }: AgentStepProps): JSX.Element {
+  const isDone = Boolean(onlineAgents?.length);
+
   useEffect(() => {
-    if (isDone) ownAgent.value = "";
+    if (isDone) expectsLocalAgent.value = "";
   }, [isDone]);
+
   return (
-    <Step isDone={isDone} title="Install an agent">
-      {!online || !live.value ? (
-        <Nothing error={error} loaded={false}>
-          {" "}
-        </Nothing>
-      ) : isDone ? (
-        <Online agents={online} />
-      ) : (
-        <Awaited regions={live.value.regions} />
-      )}
-    </Step>
+    <SetupStep isDone={isDone} title="Install an agent">
+      <AgentStatus onlineAgents={onlineAgents} error={error} />
+    </SetupStep>
   );
 }
 
-const Online = ({ agents }: { agents: Agent[] }): JSX.Element => (
+function AgentStatus({ onlineAgents, error }: AgentStepProps): JSX.Element {
+  if (!onlineAgents || !live.value) {
+    return (
+      <Nothing error={error} loaded={false}>
+        {" "}
+      </Nothing>
+    );
+  }
+  if (onlineAgents.length > 0) return <OnlineAgents agents={onlineAgents} />;
+  return <WaitingForAgent regions={live.value.regions} />;
+}
+
+const OnlineAgents = ({ agents }: { agents: Agent[] }): JSX.Element => (
   <p role="status">
     {agents.length === 1 ? (
       <>
@@ -50,20 +55,24 @@ const Online = ({ agents }: { agents: Agent[] }): JSX.Element => (
   </p>
 );
 
-function Awaited({ regions }: { regions: string[] }): JSX.Element {
-  const awaited = ownAgent.value
-    ? "the local agent"
-    : regions.length > 0
-      ? `an agent in ${regions.join(", ")}`
-      : "";
-  // A new token makes a region. The form must then stay open, because it shows the line to paste.
-  const isFormOpen = useRef(!awaited).current;
+function describeExpectedAgent(regions: string[]): string {
+  if (expectsLocalAgent.value) return "the local agent";
+  return regions.length > 0 ? `an agent in ${regions.join(", ")}` : "";
+}
+
+function WaitingForAgent({ regions }: { regions: string[] }): JSX.Element {
+  const expectedAgent = describeExpectedAgent(regions);
+
+  // Only use the initial value. Creating a token adds a region, which would otherwise collapse the
+  // form and hide the install command.
+  const isFormOpen = useRef(!expectedAgent).current;
+
   return (
     <>
-      {awaited ? (
+      {expectedAgent ? (
         <>
           <p role="status" class="waiting">
-            <Glyph state="unknown" /> Waiting for {awaited} to connect. This page updates
+            <Glyph state="unknown" /> Waiting for {expectedAgent} to connect. This page updates
             automatically.
           </p>
           <p class="hint">
@@ -74,10 +83,10 @@ function Awaited({ regions }: { regions: string[] }): JSX.Element {
       ) : (
         <p>Agents run your checks from each region. One agent is enough to get started.</p>
       )}
-      {may("admin") ? (
+      {hasRole("admin") ? (
         <details open={isFormOpen}>
           <summary>Installation instructions</summary>
-          <Enrol regions={regions} reload={askNow} />
+          <EnrolmentForm regions={regions} reload={askNow} />
         </details>
       ) : (
         <p class="hint">Ask an admin to install an agent.</p>

@@ -1,47 +1,49 @@
-// The last step: a test message has arrived.
+// Step 3 of the setup guide: add a channel and send a test notification.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
 import { useAll } from "../api/load";
-import { may } from "../api/me";
+import { hasRole } from "../api/me";
 import type { ChannelTest, CreatedChannel } from "../api/types";
-import { ChannelForm, NewSecret } from "../notifications/channel-form";
+import { ChannelForm, SigningSecretNotice } from "../notifications/channel-form";
 import { NAMES } from "../parts/channel-kinds";
-import { TestAnswers, sendTest } from "../notifications/channel-test";
+import { ChannelTestResults, sendTest } from "../notifications/channel-test";
 import { Action } from "../parts/form";
 import { Nothing } from "../parts/page";
-import { Step } from "./step";
+import { SetupStep } from "./step";
 
 const REFRESH_SECONDS = 5;
 
 interface ChannelStepProps {
-  tested: ChannelTest | null;
-  setTested: (test: ChannelTest | null) => void;
+  testResult: ChannelTest | null;
+  setTestResult: (result: ChannelTest | null) => void;
 }
 
 export const ChannelStep = (props: ChannelStepProps): JSX.Element => (
-  <Step isDone={props.tested?.accepted === true} title="Set up notifications">
-    {may("editor") ? (
+  <SetupStep isDone={props.testResult?.accepted === true} title="Set up notifications">
+    {hasRole("editor") ? (
       <FirstChannel {...props} />
     ) : (
       <p>Ask an editor or admin to add a notification channel.</p>
     )}
-  </Step>
+  </SetupStep>
 );
 
-function FirstChannel({ tested, setTested }: ChannelStepProps): JSX.Element {
+function FirstChannel({ testResult, setTestResult }: ChannelStepProps): JSX.Element {
   const { data, error, reload } = useAll("/channels", REFRESH_SECONDS);
-  const [made, setMade] = useState<CreatedChannel>();
+  const [createdChannel, setCreatedChannel] = useState<CreatedChannel>();
   const [isEditing, setEditing] = useState(false);
   const [isSending, setSending] = useState(false);
-  // Only a default channel gets the alerts of a monitor that names none.
-  const channel = made
-    ? (data?.find(({ id }) => id === made.id) ?? made)
-    : data?.find((one) => one.default && one.enabled);
-  const test = async (id: string): Promise<void> => {
-    setTested(null);
+
+  // The first monitor has no channels of its own, so its alerts go to a default channel.
+  const channel = createdChannel
+    ? (data?.find(({ id }) => id === createdChannel.id) ?? createdChannel)
+    : data?.find((candidate) => candidate.default && candidate.enabled);
+
+  const runTest = async (id: string): Promise<void> => {
+    setTestResult(null);
     setSending(true);
-    setTested(
+    setTestResult(
       await sendTest(id).catch(({ message }: Error) => ({
         accepted: false,
         results: [{ recipient: "", accepted: false, error: message }],
@@ -49,56 +51,65 @@ function FirstChannel({ tested, setTested }: ChannelStepProps): JSX.Element {
     );
     setSending(false);
   };
-  const added = (one?: CreatedChannel): void => {
-    setMade(one);
+
+  const handleCreated = (created?: CreatedChannel): void => {
+    setCreatedChannel(created);
     reload();
-    if (one) void test(one.id);
+    if (created) void runTest(created.id);
   };
-  if (!data)
+
+  if (!data) {
     return (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     );
-  if (!channel)
+  }
+  if (!channel) {
     return (
       <>
         <p>Choose where alerts go.</p>
-        <ChannelForm isFirst close={added} />
+        <ChannelForm isOnboarding close={handleCreated} />
       </>
     );
-  const discard = async (): Promise<void> => {
+  }
+
+  const deleteChannel = async (): Promise<void> => {
     await api.DELETE("/channels/{id}", byId(channel.id));
-    setTested(null);
-    added();
+    setTestResult(null);
+    handleCreated();
   };
-  const edited = (): void => {
+
+  const handleEdited = (): void => {
     setEditing(false);
     reload();
   };
+
   return (
     <>
       <p>
-        {tested
-          ? `The test notification ${tested.accepted ? "was" : "could not be"} delivered to`
+        {testResult
+          ? `The test notification ${testResult.accepted ? "was" : "could not be"} delivered to`
           : "Your channel is"}{" "}
         <b>{channel.name}</b> ({NAMES[channel.kind] ?? channel.kind}).
       </p>
-      <NewSecret of={made} />
+      <SigningSecretNotice channel={createdChannel} />
       {isSending && <p role="status">Sending a test notification…</p>}
-      {tested && !tested.accepted && <TestAnswers name={channel.name} test={tested} />}
+      {testResult && !testResult.accepted && (
+        <ChannelTestResults name={channel.name} test={testResult} />
+      )}
       {isEditing ? (
-        <ChannelForm isFirst channel={channel} close={edited} />
+        <ChannelForm isOnboarding channel={channel} close={handleEdited} />
       ) : (
-        !tested?.accepted && (
+        !testResult?.accepted && (
           <div class="inline">
-            <Action class="button main" act={() => test(channel.id)} disabled={isSending}>
-              {tested ? "Resend test" : "Send a test"}
+            <Action class="button main" act={() => runTest(channel.id)} disabled={isSending}>
+              {testResult ? "Resend test" : "Send a test"}
             </Action>
             <button type="button" class="button" onClick={() => setEditing(true)}>
               Edit
             </button>
-            {made && <Action act={discard}>Change channel type</Action>}
+            {createdChannel && <Action act={deleteChannel}>Change channel type</Action>}
           </div>
         )
       )}

@@ -1,14 +1,14 @@
-// Leads back to the guided start, after the full form has created or changed the first monitor.
+// Links back to the setup guide after the user saves their first monitor in the full form.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { href } from "../routes";
 
-/** The guided start was open in this tab, and is not finished. */
-export const isStarting = signal(false);
+/** Whether the setup guide was opened in this tab and hasn't been completed. */
+export const isOnboarding = signal(false);
 
-export const BackToStart = (): JSX.Element | null =>
-  isStarting.value && (live.value?.items.size ?? 0) <= 1 ? (
+export const ContinueSetupLink = (): JSX.Element | null =>
+  isOnboarding.value && (live.value?.items.size ?? 0) <= 1 ? (
     <p class="card">
       Next, make sure that alerts reach you. <a href={href("/start")}>Continue setup</a>
     </p>

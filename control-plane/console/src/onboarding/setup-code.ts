@@ -1,8 +1,8 @@
-// The one-time code in the address that a one-host installation prints.
+// Parses the one-time setup code that a single-host installation prints.
 
-/** The code in an address such as `http://192.0.2.7:4000/#setup=CODE`. */
-export const codeInAddress = (address: string): string | undefined =>
-  /#setup=([^\s&]+)/.exec(address)?.[1];
+/** Extracts the code from a URL such as `http://192.0.2.7:4000/#setup=CODE`. */
+export const setupCodeFromUrl = (url: string): string | undefined =>
+  /#setup=([^\s&]+)/.exec(url)?.[1];
 
-/** People paste the code, or the whole address. */
-export const typedCode = (text: string): string => codeInAddress(text) ?? text.trim();
+/** Accepts either the code or the full setup URL. */
+export const parseSetupCode = (text: string): string => setupCodeFromUrl(text) ?? text.trim();

@@ -1,8 +1,8 @@
-// What this tab knows of a one-host installation. It survives a reload.
+// Setup state for a single-host installation, kept in session storage to survive reloads.
 import { type Signal, signal } from "@preact/signals";
-import { codeInAddress } from "./setup-code";
+import { setupCodeFromUrl } from "./setup-code";
 
-function kept(key: string): Signal<string> {
+function sessionSignal(key: string): Signal<string> {
   const text = signal(sessionStorage.getItem(key) ?? "");
   text.subscribe((value) =>
     value ? sessionStorage.setItem(key, value) : sessionStorage.removeItem(key),
@@ -10,18 +10,20 @@ function kept(key: string): Signal<string> {
   return text;
 }
 
-/** The code that the first registration needs, until it is used or refused. */
-export const setupCode = kept("hyperverge-setup-code");
-/** Not empty after a registration with the code. The host's own agent then enrols by itself. */
-export const ownAgent = kept("hyperverge-own-agent");
+/** The code required to register the first user. Cleared once it is used or rejected. */
+export const setupCode = sessionSignal("hyperverge-setup-code");
+/**
+ * Non-empty after registering with a setup code, which makes the local agent enrol automatically.
+ */
+export const expectsLocalAgent = sessionSignal("hyperverge-own-agent");
 
-/** The code leaves the address bar, so that no bookmark and no shared link has it. */
-function takeCode(): void {
-  const code = codeInAddress(location.hash);
+/** Removes the code from the URL, so that it doesn't leak through bookmarks or shared links. */
+function consumeCodeFromUrl(): void {
+  const code = setupCodeFromUrl(location.hash);
   if (!code) return;
   setupCode.value = code;
   history.replaceState(null, "", location.pathname + location.search);
 }
 
-takeCode();
-window.addEventListener("hashchange", takeCode);
+consumeCodeFromUrl();
+window.addEventListener("hashchange", consumeCodeFromUrl);

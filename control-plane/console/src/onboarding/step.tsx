@@ -1,15 +1,13 @@
-// One step of the guided start: its number, or a tick when it is done.
+// A numbered step in the setup guide, which shows a tick when complete.
 import type { ComponentChildren, JSX } from "preact";
 
-export const Step = ({
-  isDone,
-  title,
-  children,
-}: {
+interface SetupStepProps {
   isDone: boolean;
   title: string;
   children: ComponentChildren;
-}): JSX.Element => (
+}
+
+export const SetupStep = ({ isDone, title, children }: SetupStepProps): JSX.Element => (
   <li class={isDone ? "step ticked" : "step"}>
     <h2>
       {title}

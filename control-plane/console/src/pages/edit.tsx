@@ -7,18 +7,18 @@ import { Refused, answer, api, byId, signedIn } from "../api/client";
 import { Subject, useRead } from "../api/load";
 import { defaultLabels, defaultTeam, mayCreate, mayEdit, me } from "../api/me";
 import { type MonitorSpec, kindValues } from "../api/types";
-import { Answers } from "../monitor-form/response-preview";
-import { readConnection } from "../monitor-form/connection-string";
-import { FromCurl } from "../monitor-form/curl";
-import { SECTIONS, firstInterval, withKind } from "../monitor-form/fields";
-import { type Spec, fieldsOf, isScope, shownOptions } from "../monitor-form/field";
-import { freeName, suggestedName, wholeTarget } from "../monitor-form/normalise";
-import { Sections } from "../monitor-form/sections";
+import { ResponsePreview } from "../monitor-form/response-preview";
+import { applyConnectionString } from "../monitor-form/connection-string";
+import { CurlImport } from "../monitor-form/curl";
+import { SECTIONS, defaultInterval, withKind } from "../monitor-form/fields";
+import { type MonitorDraft, fieldPaths, isObject, visibleFields } from "../monitor-form/field";
+import { uniqueName, suggestedName, normaliseTarget } from "../monitor-form/normalise";
+import { FormSections } from "../monitor-form/sections";
 import { CodeEditor } from "../monitor-form/text-control";
 import { Both, type Change, changes } from "../parts/both";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
-import { keepWarnings } from "../monitors/save-warnings";
+import { rememberSaveWarnings } from "../monitors/save-warnings";
 import { Try } from "../parts/try";
 import { go, href, query } from "../routes";
 
@@ -27,12 +27,12 @@ const OWN = ["id", "revision", "created_at", "updated_at", "state", "warnings", 
 const VIEWS = [["form", "Form"], ["json", "JSON"]] as const;
 
 interface Known {
-  spec: Spec;
+  spec: MonitorDraft;
   revision?: number;
 }
 
 /** The form of a new monitor that was left unsaved. It may hold secrets, so it stays in memory. */
-let draft: { owner?: string; spec: Spec; text: string | null } | undefined;
+let draft: { owner?: string; spec: MonitorDraft; text: string | null } | undefined;
 signedIn.subscribe(() => {
   draft = undefined;
 });
@@ -46,7 +46,7 @@ async function load(id: string): Promise<Known> {
 }
 
 /** With a title, the name of a copy follows that title. */
-const copyOf = (spec: Spec): Spec => (spec.title ? { ...spec, name: undefined, title: `${spec.title} (copy)` } : { ...spec, name: freeName(`${spec.name}-copy`, otherNames(null)) });
+const copyOf = (spec: MonitorDraft): MonitorDraft => (spec.title ? { ...spec, name: undefined, title: `${spec.title} (copy)` } : { ...spec, name: uniqueName(`${spec.name}-copy`, otherNames(null)) });
 
 export function EditPage({ id }: { id: string | null }): JSX.Element {
   const stored = id ?? query.value.get("clone") ?? undefined;
@@ -57,7 +57,7 @@ export function EditPage({ id }: { id: string | null }): JSX.Element {
   // The name of a clone depends on the names that exist.
   if (stored && !(data && (id || hasBoard.value))) return <Page title={title}><Nothing error={error} loaded={false}> </Nothing></Page>;
   const kind = kindValues.find((value) => value === query.value.get("kind")) ?? "http";
-  const fresh: Spec = data ? copyOf(data.spec) : { ...withKind({}, kind), target: query.value.get("target") ?? "", interval: firstInterval(kind), ...(defaultTeam() && { labels: defaultLabels() }) };
+  const fresh: MonitorDraft = data ? copyOf(data.spec) : { ...withKind({}, kind), target: query.value.get("target") ?? "", interval: defaultInterval(kind), ...(defaultTeam() && { labels: defaultLabels() }) };
   return (
     <Subject.Provider value={regionNames.value}>
       <Editor key={stored ?? kind} id={id} stored={stored} title={title} first={id && data ? data : { spec: fresh }} />
@@ -65,20 +65,20 @@ export function EditPage({ id }: { id: string | null }): JSX.Element {
   );
 }
 
-function parse(text: string): Spec {
+function parse(text: string): MonitorDraft {
   try {
     const spec: unknown = JSON.parse(text);
-    if (isScope(spec) && !Array.isArray(spec)) return spec;
+    if (isObject(spec) && !Array.isArray(spec)) return spec;
   } catch (broken) {
     throw new Error(`Invalid JSON: ${(broken as Error).message}`);
   }
   throw new Error("The monitor definition must be a JSON object.");
 }
 
-function completed(typed: Spec, id: string | null): MonitorSpec {
-  const { spec, problem } = readConnection(typed);
+function completed(typed: MonitorDraft, id: string | null): MonitorSpec {
+  const { spec, problem } = applyConnectionString(typed);
   if (problem) throw new Refused(422, problem, [{ field: "target", rule: problem }]);
-  return { ...spec, name: spec.name ?? freeName(suggestedName(spec), otherNames(id)), target: wholeTarget(spec.kind ?? "http", spec.target ?? "") };
+  return { ...spec, name: spec.name ?? uniqueName(suggestedName(spec), otherNames(id)), target: normaliseTarget(spec.kind ?? "http", spec.target ?? "") };
 }
 
 interface EditorProps {
@@ -107,12 +107,12 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
     if (hasDraft) draft = undefined;
   };
   const written = (): MonitorSpec => (text === null ? completed(spec, id) : (parse(text) as MonitorSpec));
-  const leaveField = (): void => setSpec((typed) => readConnection(typed).spec);
+  const leaveField = (): void => setSpec((typed) => applyConnectionString(typed).spec);
   const save = async (): Promise<void> => {
     try {
       const body = written();
       const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id, base.revision), body })) : await answer(api.POST("/monitors", { params: { query: { clone_of: stored } }, body }));
-      keepWarnings(saved);
+      rememberSaveWarnings(saved);
       dropDraft();
       askNow();
       go(`/monitors/${saved.id}`);
@@ -145,12 +145,12 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
     <Page title={title} under={["Monitors", "/"]} actions={<Tabs label="View" value={text === null ? "form" : "json"} options={VIEWS} choose={view} />}>
       <div class="editing">
         <Card class="editor">
-          {!stored && text === null && kind === "http" && <FromCurl spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
+          {!stored && text === null && kind === "http" && <CurlImport spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
           <form onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
             {text === null
-              ? <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
+              ? <FormSections sections={SECTIONS} kind={kind} values={spec} problems={problems} change={setSpec} />
               : <div class="field code"><CodeEditor label="Monitor definition (JSON)" value={text} change={setText} /></div>}
-            <Rest problems={problems} shown={text === null ? shownOptions(SECTIONS, kind, spec).flatMap(fieldsOf) : []} />
+            <Rest problems={problems} shown={text === null ? visibleFields(SECTIONS, kind, spec).flatMap(fieldPaths) : []} />
             {clash && <Both noun="monitor" mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
             <div class="inline">
               <Action type="submit" class="button main" act={save}>{id ? "Save" : "Create monitor"}</Action>
@@ -158,7 +158,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
             </div>
           </form>
         </Card>
-        {kind !== "heartbeat" && <Try key={kind} draft={text ?? JSON.stringify(spec)} monitor={tried} refuse={setProblems} answers={(check) => text === null && <Answers check={check} spec={spec} change={setSpec} />} />}
+        {kind !== "heartbeat" && <Try key={kind} draft={text ?? JSON.stringify(spec)} monitor={tried} refuse={setProblems} answers={(check) => text === null && <ResponsePreview check={check} spec={spec} change={setSpec} />} />}
       </div>
     </Page>
   );

@@ -1,10 +1,10 @@
-// Imports an API's description, a list of URLs or another monitor's files. Nothing is stored before the preview is confirmed.
+// The import page. Nothing is saved until the user confirms the preview.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { defaultTeam, mayCreate, me } from "../api/me";
 import { type ImportFormat, type ImportResult, importFormatValues } from "../api/types";
-import { type ImportDraft, NO_OPTIONS, requestOf } from "../import/request";
+import { type ImportDraft, DEFAULT_IMPORT_OPTIONS, buildImportRequest } from "../import/request";
 import { Field, Form } from "../parts/form";
 import { ImportOptions } from "../import/options";
 import { ImportPreview } from "../import/preview";
@@ -13,7 +13,7 @@ import { SelectField } from "../parts/inputs";
 import { Card, Nothing, Page } from "../parts/page";
 import { SecretInput } from "../secrets/secret-input";
 
-const FORMATS: Record<ImportFormat, string> = {
+const FORMAT_LABELS: Record<ImportFormat, string> = {
   "uptime-kuma": "Uptime Kuma: kuma.db or a JSON backup",
   gatus: "Gatus: YAML configuration",
   openstatus: "openstatus: openstatus.yaml",
@@ -23,37 +23,43 @@ const FORMATS: Record<ImportFormat, string> = {
   urls: "List of URLs, UptimeRobot or Checkmate: text, CSV or JSON",
 };
 
-function Importer(): JSX.Element {
+function ImportForm(): JSX.Element {
   const [draft, setDraft] = useState<ImportDraft>({
-    ...NO_OPTIONS,
+    ...DEFAULT_IMPORT_OPTIONS,
     format: "uptime-kuma",
     files: [],
     variables: {},
   });
-  const [converted, setConverted] = useState<{ draft: ImportDraft; result: ImportResult }>();
-  const change = (part: Partial<ImportDraft>): void =>
-    setDraft((before) => ({ ...before, ...part }));
-  const send = async (): Promise<void> => {
-    setConverted(undefined);
-    const result = await answer(api.POST("/imports", { body: await requestOf(draft) }));
-    setConverted({ draft, result });
-    if (result.variables.length > 0)
+
+  const [preview, setPreview] = useState<{ draft: ImportDraft; result: ImportResult }>();
+
+  const change = (changes: Partial<ImportDraft>): void =>
+    setDraft((previous) => ({ ...previous, ...changes }));
+
+  const handleSubmit = async (): Promise<void> => {
+    setPreview(undefined);
+    const result = await answer(api.POST("/imports", { body: await buildImportRequest(draft) }));
+    setPreview({ draft, result });
+    if (result.variables.length > 0) {
       change({
         variables: {
           ...draft.variables,
           ...Object.fromEntries(result.variables.map((name) => [name, ""])),
         },
       });
+    }
   };
+
   const report =
-    converted?.draft.files === draft.files && converted.draft.format === draft.format
-      ? converted.result.report
+    preview?.draft.files === draft.files && preview.draft.format === draft.format
+      ? preview.result.report
       : [];
   const variables = Object.entries(draft.variables);
+
   return (
     <>
       <Card title="Import source">
-        <Form send={send} submit="Preview" shown={["files", "base_url", "prefix"]}>
+        <Form send={handleSubmit} submit="Preview" shown={["files", "base_url", "prefix"]}>
           {(problems) => (
             <>
               <div class="columns">
@@ -61,9 +67,9 @@ function Importer(): JSX.Element {
                   label="Format"
                   name="format"
                   options={importFormatValues}
-                  words={FORMATS}
+                  optionLabels={FORMAT_LABELS}
                   value={draft.format}
-                  change={(format) => change({ ...NO_OPTIONS, format, variables: {} })}
+                  change={(format) => change({ ...DEFAULT_IMPORT_OPTIONS, format, variables: {} })}
                 />
                 <Field
                   label="Files"
@@ -108,10 +114,10 @@ function Importer(): JSX.Element {
           )}
         </Form>
       </Card>
-      {converted?.draft === draft && (
+      {preview?.draft === draft && (
         <ImportPreview
           source={["import", draft.format, defaultTeam()].filter(Boolean).join("-")}
-          result={converted.result}
+          result={preview.result}
         />
       )}
     </>
@@ -121,7 +127,7 @@ function Importer(): JSX.Element {
 export const ImportPage = (): JSX.Element => (
   <Page title="Import" under={["Monitors", "/"]}>
     {mayCreate() ? (
-      <Importer />
+      <ImportForm />
     ) : (
       <Nothing loaded={me.value !== undefined}>
         You need the editor role to import monitors.

@@ -2,21 +2,21 @@
 import type { JSX } from "preact";
 import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
-import { incidentBadge, incidentState, isOfJob } from "../incidents/summary";
-import { Decisions } from "../incidents/timeline";
-import { Flapping } from "../incidents/flapping";
-import { Headline } from "../incidents/headline";
-import { Lanes } from "../incidents/region-timeline";
-import { Notes } from "../incidents/notes";
-import { OnCall } from "../incidents/on-call";
-import { Evidence } from "../incidents/evidence";
+import { incidentBadge, incidentState, isHeartbeatIncident } from "../incidents/summary";
+import { IncidentTimeline } from "../incidents/timeline";
+import { FlappingNotice } from "../incidents/flapping";
+import { IncidentHeadline } from "../incidents/headline";
+import { RegionTimeline } from "../incidents/region-timeline";
+import { IncidentNotes } from "../incidents/notes";
+import { OnCallPanel } from "../incidents/on-call";
+import { IncidentEvidence } from "../incidents/evidence";
 import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { IncidentPost } from "../status-pages/incident-post";
-import { JobEvidence } from "../monitors/heartbeat-pings";
+import { IncidentPings } from "../monitors/heartbeat-pings";
 import { Notified } from "../parts/notified";
 import { Nothing, Page } from "../parts/page";
-import { IncidentPaths } from "../monitors/traceroute";
+import { IncidentTraceroutes } from "../monitors/traceroute";
 import { save } from "../save";
 import { subjectName } from "../words";
 
@@ -37,24 +37,24 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
     const body = await answer(api.GET("/incidents/{id}/post-mortem", { ...byId(id), parseAs: "text", headers: { Accept: "text/markdown" } }));
     save(`post-mortem-${incident.subject.name}.md`, body);
   };
-  const flapping = incident.flapping && <Flapping incident={incident} flapping={incident.flapping} reload={reload} />;
+  const flapping = incident.flapping && <FlappingNotice incident={incident} flapping={incident.flapping} reload={reload} />;
   const isUpAgain = Boolean(incident.flapping?.resolves_at);
   return (
     <Page title={subjectName(incident.subject)} under={["Incidents", "/incidents"]}
       badge={<Badge state={incidentState(incident)}>{incidentBadge(incident)}</Badge>}
       actions={<Action act={postMortem}>Post-mortem</Action>}>
-      <Headline incident={incident} lead={data.group?.lead} />
+      <IncidentHeadline incident={incident} primaryIncident={data.group?.lead} />
       {isUpAgain && flapping}
-      <OnCall incident={incident} next={next} reload={reload} />
+      <OnCallPanel incident={incident} followUps={next} reload={reload} />
       {!isUpAgain && flapping}
-      {isOfJob(incident) ? <JobEvidence incident={incident} /> : <Evidence id={id} isOver={incident.state === "resolved"} />}
-      {lanes.data && lanes.data.regions.length > 0 && <Lanes lanes={lanes.data} began={began} />}
-      <IncidentPaths id={id} />
+      {isHeartbeatIncident(incident) ? <IncidentPings incident={incident} /> : <IncidentEvidence id={id} isResolved={incident.state === "resolved"} />}
+      {lanes.data && lanes.data.regions.length > 0 && <RegionTimeline lanes={lanes.data} startedAt={began} />}
+      <IncidentTraceroutes id={id} />
       <div class="two">
-        <Decisions decisions={decisions} />
+        <IncidentTimeline decisions={decisions} />
         <div>
           <Notified deliveries={data.deliveries} intents={data.intents} began={began} />
-          <Notes id={id} team={incident.team} />
+          <IncidentNotes id={id} team={incident.team} />
         </div>
       </div>
       {incident.subject.kind === "monitor" && <IncidentPost incident={incident} />}

@@ -1,17 +1,17 @@
 // Incidents, open ones first, then by day.
 import type { JSX } from "preact";
 import { useContext } from "preact/hooks";
-import { OpenIncidents } from "../api/incidents";
+import { OpenIncidentsContext } from "../api/incidents";
 import { useLoad } from "../api/load";
 import type { Incident, RegionDifference } from "../api/types";
 import { causeKey } from "../incidents/summary";
 import { IncidentFilters, hasFilters } from "../incidents/filters";
 import { incidentQuery, isRangeReversed } from "../incidents/query";
 import { IncidentRows } from "../incidents/rows";
-import { Differences, useDifferences } from "../regions/differences";
+import { DifferenceList, useDifferences } from "../regions/differences";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
-import { useSettled } from "../parts/use-debounced-value";
+import { useDebouncedValue } from "../parts/use-debounced-value";
 import { changedHref, query } from "../routes";
 import { date, utc } from "../time";
 import "./incidents.css";
@@ -24,7 +24,7 @@ const dayOf = (incident: Incident): string =>
 
 export function Incidents(): JSX.Element {
   const typed = incidentQuery(query.value, utc.value);
-  const filters = { ...typed, text: useSettled(typed.text ?? "") || undefined };
+  const filters = { ...typed, text: useDebouncedValue(typed.text ?? "") || undefined };
   const { monitor, group, label } = filters;
   const cursor = query.value.get("cursor") || undefined;
   const collapse = !monitor && !group;
@@ -33,7 +33,7 @@ export function Incidents(): JSX.Element {
   const differences = useDifferences({ monitor, label });
   // An incident that has long been open may be behind the first page.
   const isWhole = !hasFilters() && !cursor;
-  const allOpen = useContext(OpenIncidents).data?.items;
+  const allOpen = useContext(OpenIncidentsContext).data?.items;
   // An outage that is found late has a newer id than its time.
   const days = Map.groupBy((data?.items ?? []).toSorted((a, b) => Date.parse(b.started_at) - Date.parse(a.started_at)), dayOf);
   const listed = new Set(data?.items.map(causeKey));
@@ -54,7 +54,7 @@ export function Incidents(): JSX.Element {
         <Card title="Open" class="incident-list"><IncidentRows isCollapsed={collapse} incidents={open} /></Card>
       )}
       {open.length === 0 && days.size > 0 && allOpen && isWhole && <p class="all-clear"><Glyph state="up" /> No open incidents.</p>}
-      {!isHistorySearch && !filters.team && <Differences loaded={{ ...differences, data: further }} most={DIFFERENCES} />}
+      {!isHistorySearch && !filters.team && <DifferenceList loaded={{ ...differences, data: further }} maxVisible={DIFFERENCES} />}
       {days.size > 0 && (
         <Card title="Resolved" class="incident-list">
           {[...days].map(([day, incidents]) => <div key={day} class="day"><h3>{day}</h3><IncidentRows isCollapsed={collapse} incidents={incidents} /></div>)}

@@ -6,12 +6,12 @@ import { api, byId, now } from "../api/client";
 import { useAll } from "../api/load";
 import { mayCreate } from "../api/me";
 import { mayEditSuppression } from "../api/suppression-access";
-import { labelTexts } from "../parts/picker-input";
+import { formatLabels } from "../parts/picker-input";
 import { Action } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
-import { Matches } from "../parts/resource-pickers";
-import { inWords } from "../maintenance/recurrence";
-import { type Suppression, SuppressionForm, isWindow, textOf } from "../maintenance/suppression-form";
+import { MatchingMonitors } from "../parts/resource-pickers";
+import { describeRecurrence } from "../maintenance/recurrence";
+import { type Suppression, SuppressionForm, isMaintenanceWindow, suppressionReason } from "../maintenance/suppression-form";
 import { href } from "../routes";
 import { duration, full, inZone, span } from "../time";
 import "./maintenance.css";
@@ -20,12 +20,12 @@ const STATES = [["active", "Active"], ["pending", "Upcoming"], ["expired", "Past
 const MAX_PAST = 100;
 const RELOAD_SECONDS = 15;
 
-const lastEnd = (one: Suppression): string => (isWindow(one) && one.repeats?.until) || one.ends_at;
+const lastEnd = (one: Suppression): string => (isMaintenanceWindow(one) && one.repeats?.until) || one.ends_at;
 
 /** When one is or will be. */
 function times(one: Suppression): string {
-  if (isWindow(one) && one.repeats) {
-    const rule = `${inWords(one.repeats)}, for ${duration(`${Date.parse(one.ends_at) - Date.parse(one.starts_at)}ms`)}`;
+  if (isMaintenanceWindow(one) && one.repeats) {
+    const rule = `${describeRecurrence(one.repeats)}, for ${duration(`${Date.parse(one.ends_at) - Date.parse(one.starts_at)}ms`)}`;
     if (one.state === "expired") return `${rule}, until ${full(lastEnd(one))}`;
     const next = one.next_starts_at ?? (Date.parse(one.starts_at) > now() ? one.starts_at : undefined);
     return rule + (next ? `, ${one.state === "active" ? "since" : "next on"} ${inZone(next, one.repeats.time_zone)}` : "");
@@ -58,7 +58,7 @@ export function Maintenance(): JSX.Element {
             return listed.length > 0 && <Card key={state} title={title} class={state}><ul class="lines">{listed.map((one) => <Line key={one.id} one={one} reload={reload} />)}</ul></Card>;
           })}
         </div>
-        {mayCreate() && <Card title="Suppress notifications"><SuppressionForm key={created} done={() => { setCreated(created + 1); reload(); }} /></Card>}
+        {mayCreate() && <Card title="Suppress notifications"><SuppressionForm key={created} onDone={() => { setCreated(created + 1); reload(); }} /></Card>}
       </div>
     </Page>
   );
@@ -68,34 +68,34 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
   const [edited, setEdited] = useState<Suppression>();
   const { monitors = [], labels = {} } = one.matchers;
   const names = monitors.includes("*") ? [] : monitors;
-  const wanted = labelTexts(labels).join(", ");
+  const wanted = formatLabels(labels).join(", ");
   const isOpen = one.state !== "expired";
-  const incident = isWindow(one) ? undefined : one.incident_id;
+  const incident = isMaintenanceWindow(one) ? undefined : one.incident_id;
   const hasMatchers = monitors.length > 0 || wanted !== "";
   const end = async (): Promise<void> => {
-    await (isWindow(one) ? api.DELETE("/maintenance-windows/{id}", byId(one.id)) : api.DELETE("/silences/{id}", byId(one.id)));
+    await (isMaintenanceWindow(one) ? api.DELETE("/maintenance-windows/{id}", byId(one.id)) : api.DELETE("/silences/{id}", byId(one.id)));
     reload();
   };
   return (
     <li id={one.id} class="channel resource">
-      <span class="emblem">{isWindow(one) ? <Wrench aria-hidden="true" /> : <BellOff aria-hidden="true" />}</span>
+      <span class="emblem">{isMaintenanceWindow(one) ? <Wrench aria-hidden="true" /> : <BellOff aria-hidden="true" />}</span>
       <div class="grow">
-        <b>{textOf(one)}</b>
+        <b>{suppressionReason(one)}</b>
         <span class="message when">{times(one)}</span>
-        <small class="message">{isWindow(one) ? "Maintenance" : "Silence"} for{" "}
+        <small class="message">{isMaintenanceWindow(one) ? "Maintenance" : "Silence"} for{" "}
           {hasMatchers && (names.join(", ") || "all monitors")}{wanted && ` with ${wanted}`}
           {incident && <>{hasMatchers && " and "}<a class="link" href={href(`/incidents/${incident}`)}>one incident</a> and any incidents grouped under it</>}
         </small>
         {isOpen && one.unknown_monitors.length > 0 && <p class="hint caution">Monitor not found: {one.unknown_monitors.join(", ")}.</p>}
-        {isOpen && !edited && hasMatchers && <Matches monitors={names} labels={labels} onlyWarns={!wanted} />}
+        {isOpen && !edited && hasMatchers && <MatchingMonitors monitors={names} labels={labels} warningOnly={!wanted} />}
       </div>
       {isOpen && !edited && mayEditSuppression(one) && (
         <span class="inline">
           <button type="button" class="button small" onClick={() => setEdited(one)}>Edit</button>
-          <Action class="button small" sure={isWindow(one) && one.repeats ? `End ${one.name} permanently? All future occurrences will be cancelled.` : undefined} act={end}>{one.state === "active" ? "End" : "Remove"}</Action>
+          <Action class="button small" sure={isMaintenanceWindow(one) && one.repeats ? `End ${one.name} permanently? All future occurrences will be cancelled.` : undefined} act={end}>{one.state === "active" ? "End" : "Remove"}</Action>
         </span>
       )}
-      {edited && <div class="sunken whole"><SuppressionForm stored={edited} done={() => { setEdited(undefined); reload(); }} /></div>}
+      {edited && <div class="sunken whole"><SuppressionForm existing={edited} onDone={() => { setEdited(undefined); reload(); }} /></div>}
     </li>
   );
 }

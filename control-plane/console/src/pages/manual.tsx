@@ -1,53 +1,57 @@
-// A page of the manual. The program contains them all, so it needs no internet.
+// Displays the manual, which is embedded in the binary so that it works without internet access.
 import type { JSX } from "preact";
 import { signedIn } from "../api/client";
 import { useRead } from "../api/load";
 import "../manual/manual.css";
-import { MANUAL } from "../manual/pages";
+import { MANUAL_PAGES } from "../manual/pages";
 import type { Heading } from "../manual/render";
-import { NotLoaded } from "../parts/lazy";
+import { ChunkLoadError } from "../parts/lazy";
 import { Page } from "../parts/page";
 import { href, path } from "../routes";
 
-const INDEX = "/manual";
+const INDEX_PATH = "/manual";
 
-export function Manual(): JSX.Element {
-  const address = path.value.replace(/\/$/, "");
-  const page = MANUAL.get(address);
-  const { data, error } = useRead(address, async () => page?.html());
-  const under = address === INDEX ? undefined : (["Manual", INDEX] as const);
-  const signIn = !signedIn.value && (
+export function ManualViewer(): JSX.Element {
+  const pagePath = path.value.replace(/\/$/, "");
+  const page = MANUAL_PAGES.get(pagePath);
+  const { data, error } = useRead(pagePath, async () => page?.html());
+  const breadcrumb = pagePath === INDEX_PATH ? undefined : (["Manual", INDEX_PATH] as const);
+  const signInLink = !signedIn.value && (
     <a class="button" href={href("/")}>
       Sign in
     </a>
   );
+
   return (
-    <Page title={page?.title ?? "Not found"} under={under} actions={signIn}>
+    <Page title={page?.title ?? "Not found"} under={breadcrumb} actions={signInLink}>
       {!page && <p class="nothing">This page of the manual does not exist.</p>}
-      {error && <NotLoaded />}
+      {error && <ChunkLoadError />}
       {page && data !== undefined && (
-        <div key={address} class="manual">
+        <div key={pagePath} class="manual">
           <article class="card" dangerouslySetInnerHTML={{ __html: data }} />
-          <Contents address={address} headings={page.headings.filter(({ level }) => level === 2)} />
+          <TableOfContents
+            pagePath={pagePath}
+            headings={page.headings.filter(({ level }) => level === 2)}
+          />
         </div>
       )}
     </Page>
   );
 }
 
-function Contents({
-  address,
-  headings,
-}: {
-  address: string;
+interface TableOfContentsProps {
+  pagePath: string;
   headings: Heading[];
-}): JSX.Element | null {
+}
+
+function TableOfContents({ pagePath, headings }: TableOfContentsProps): JSX.Element | null {
   if (headings.length < 2) return null;
+
   return (
     <aside aria-label="On this page">
       <b>On this page</b>
       {headings.map(({ text, anchor }) => (
-        <a key={anchor} href={href(`${address}#${anchor}`)}>
+        <a key={anchor} href={href(`${pagePath}#${anchor}`)}>
           {text}
         </a>
       ))}

@@ -10,7 +10,7 @@ import { When } from "../parts/when";
 import { EachVote, VoteGlyphs } from "../parts/votes";
 import { href } from "../routes";
 import { clock, full, fullWithSeconds } from "../time";
-import { reason } from "../words";
+import { reasonLabel } from "../words";
 import "../incidents/headline.css";
 
 const STEPS = [["10m earlier", -600_000], ["1m earlier", -60_000], ["1m later", 60_000], ["10m later", 600_000]] as const;
@@ -69,7 +69,7 @@ const Known = ({ data }: { data: MomentExplanation }): JSX.Element => (
               <tr key={`${check.region}${check.due_at}${check.burst_index}`}>
                 <td>{clock(check.started_at)}</td>
                 <td>{check.region}</td>
-                <td title={check.message ?? ""}><Glyph state={outcomeState(check.outcome)} label /> {reason(check.reason) || "OK"}</td>
+                <td title={check.message ?? ""}><Glyph state={outcomeState(check.outcome)} label /> {reasonLabel(check.reason) || "OK"}</td>
                 <td>{clock(check.received_at)}</td>
               </tr>
             ))}

@@ -9,7 +9,7 @@ import { silence } from "../api/silence";
 import type { Monitor } from "../api/types";
 import { incidentState } from "../incidents/summary";
 import { MonitorIncidentBanner } from "../incidents/monitor-banner";
-import { ask } from "../parts/confirm-dialog";
+import { confirmAction } from "../parts/confirm-dialog";
 import { Checks } from "../parts/checks";
 import { Action } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
@@ -17,19 +17,19 @@ import { Job } from "../parts/job";
 import { Latency } from "../parts/latency";
 import { MeasurementsCard } from "../monitors/measurements";
 import { Card, Nothing, Page } from "../parts/page";
-import { Trace } from "../monitors/traceroute";
+import { TracerouteCard } from "../monitors/traceroute";
 import { useNarrow } from "../parts/rows";
 import { SaveWarnings } from "../monitors/save-warnings";
-import { Badges, Standing } from "../monitors/monitor-summary";
+import { MonitorBadges, MonitorSummary } from "../monitors/monitor-summary";
 import { DayStrip } from "../parts/strip";
 import { Time } from "../parts/time";
 import { Try } from "../parts/try";
 import { did } from "../parts/undo";
 import { When } from "../parts/when";
-import { type Preset, rangeOf } from "../charts/time-range";
+import { type Preset, parseTimeRange } from "../charts/time-range";
 import { MonitorCorrections } from "../reports/corrections";
 import { go, href, monitorHref, query, readdress } from "../routes";
-import { BackToStart } from "../onboarding/continue-setup";
+import { ContinueSetupLink } from "../onboarding/continue-setup";
 import type { Team } from "../auth/teams";
 import { lasted, milliseconds, percent } from "../time";
 import { deletionQuestion } from "../words";
@@ -51,7 +51,7 @@ function Parts({ id }: { id: string }): JSX.Element {
   const isJob = monitor.kind === "heartbeat";
   const team = monitor.labels?.team;
   const mayAsk = monitor.enabled && !isJob && mayEdit(team);
-  const range = rangeOf(query.value, usualRange(monitor));
+  const range = parseTimeRange(query.value, usualRange(monitor));
   const change = async (body: Record<string, unknown>): Promise<void> => {
     await api.PATCH("/monitors/{id}", { ...byId(id), body });
     reload();
@@ -69,13 +69,13 @@ function Parts({ id }: { id: string }): JSX.Element {
   };
   const remove = async (): Promise<void> => {
     const references = await answer(api.GET("/monitors/{id}/references", byId(id)));
-    if (!(await ask(deletionQuestion(monitor.name, references.items), { confirm: "Delete", danger: true }))) return;
+    if (!(await confirmAction(deletionQuestion(monitor.name, references.items), { confirmLabel: "Delete", danger: true }))) return;
     await api.DELETE("/monitors/{id}", byId(id));
     askNow();
     go("/");
   };
   return (
-    <Page title={monitor.title ?? monitor.name} under={["Monitors", "/"]} badge={<Badges id={monitor.id} state={state} />}
+    <Page title={monitor.title ?? monitor.name} under={["Monitors", "/"]} badge={<MonitorBadges id={monitor.id} state={state} />}
       actions={
         <>
           <Action needs="editor" team={team} by="s" act={hush}>Silence for 1h</Action>
@@ -87,9 +87,9 @@ function Parts({ id }: { id: string }): JSX.Element {
         </>
       }>
       <MonitorIncidentBanner id={id} />
-      <BackToStart />
+      <ContinueSetupLink />
       <SaveWarnings id={id} />
-      <Standing id={id} monitor={monitor} />
+      <MonitorSummary id={id} monitor={monitor} />
       <Uptime id={id} team={team} name={monitor.name} />
       {!isJob && <Latency id={id} interval={monitor.interval ?? "30s"} range={range} />}
       {monitor.measure && <MeasurementsCard id={id} names={Object.keys(monitor.measure)} interval={monitor.interval ?? "30s"} />}
@@ -98,7 +98,7 @@ function Parts({ id }: { id: string }): JSX.Element {
         <div>
           <Incidents id={id} />
           {mayAsk && <Try saved={id} />}
-          {mayAsk && <Trace id={id} />}
+          {mayAsk && <TracerouteCard id={id} />}
         </div>
       </div>
     </Page>

@@ -6,18 +6,18 @@ import { readUptimes } from "../api/history";
 import { useGroupMembers, useTeamIncidents } from "../api/incidents";
 import { useRead } from "../api/load";
 import { mayCreate } from "../api/me";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { collapseByCause } from "../dashboard/causes";
 import { countsByState } from "../dashboard/counts";
-import { presentBoard } from "../dashboard/offline";
-import { useOffline, usePresent } from "../dashboard/fleet-status";
-import { Situation } from "../dashboard/status-banners";
-import { MOST_BY_UPTIME, sorted, sortingOf } from "../dashboard/sorting";
-import { boardOfTeams } from "../dashboard/teams";
-import { RegionTiles, StateFigures } from "../dashboard/tiles";
+import { markOfflineMonitors } from "../dashboard/offline";
+import { useOfflineRegions, useFleetStatus } from "../dashboard/fleet-status";
+import { StatusBanners } from "../dashboard/status-banners";
+import { MAX_MONITORS_FOR_UPTIME_SORT, sortMonitors, parseSortOrder } from "../dashboard/sorting";
+import { filterBoardByTeams } from "../dashboard/teams";
+import { RegionTiles, StatusCounts } from "../dashboard/tiles";
 import { grouped, matches, order, slowFirst, slowMonitors, stateOf, useCalm } from "../parts/arrange";
 import { BulkBar, chosen } from "../parts/bulk";
-import { Coverage } from "../notifications/coverage-warning";
+import { AlertCoverageWarning } from "../notifications/coverage-warning";
 import { Matrix } from "../parts/matrix";
 import { Nothing, Page } from "../parts/page";
 import { TeamFilter } from "../parts/team-filter";
@@ -32,9 +32,9 @@ const UPTIME_SECONDS = 120;
 export function Monitors(): JSX.Element {
   const known = live.value ?? firstPage.value;
   const team = query.value.get("team") ?? "";
-  const present = usePresent(team);
-  const offline = useOffline(present.agents);
-  const board = useMemo(() => known && boardOfTeams(presentBoard(known, offline), team), [known, offline, team]);
+  const present = useFleetStatus(team);
+  const offline = useOfflineRegions(present.agents);
+  const board = useMemo(() => known && filterBoardByTeams(markOfflineMonitors(known, offline), team), [known, offline, team]);
   const incidents = useTeamIncidents(team);
   const of = (name: string): string => query.value.get(name) ?? "";
   const [text, only, group, sort] = [of("text"), of("state") as State | "", of("group"), of("sort")];
@@ -45,12 +45,12 @@ export function Monitors(): JSX.Element {
     const all = [...(board?.items.values() ?? [])].filter((item) => matches(item, words));
     return all.filter((item) => only === "" || stateOf(item) === only).sort(order);
   }, [board, text, only]);
-  const sortsByUptime = matching.length <= MOST_BY_UPTIME;
-  const sorting = sortingOf(sortsByUptime || sortingOf(sort).column !== "uptime" ? sort : "");
+  const sortsByUptime = matching.length <= MAX_MONITORS_FOR_UPTIME_SORT;
+  const sorting = parseSortOrder(sortsByUptime || parseSortOrder(sort).column !== "uptime" ? sort : "");
   const ids = sorting.column === "uptime" ? matching.map(({ id }) => id).sort() : null;
   const uptimes = useRead(ids?.join() ?? null, () => readUptimes(ids ?? []), UPTIME_SECONDS);
   const slow = useMemo(() => slowMonitors(present.differences.data?.items ?? [], board?.regions ?? []), [present.differences.data, board?.regions]);
-  const inOrder = useMemo(() => sorted(slowFirst(matching, slow), sortingOf(sort), board?.regions ?? [], uptimes.data), [matching, slow, sort, uptimes.data]);
+  const inOrder = useMemo(() => sortMonitors(slowFirst(matching, slow), parseSortOrder(sort), board?.regions ?? [], uptimes.data), [matching, slow, sort, uptimes.data]);
   const [items, touch] = useCalm(inOrder, [text, only, group, sort, team, Boolean(uptimes.data)].join(" "));
   const members = useGroupMembers(incidents.data?.items ?? []);
   // Someone who filters or sorts is looking for individual monitors.
@@ -65,12 +65,12 @@ export function Monitors(): JSX.Element {
   const isPartial = board !== null && board.items.size < total;
   return (
     <Page title="Monitors" actions={mayCreate() && <><a class="button" href={href("/import")}>Import</a><a class="button main" href={href("/monitors/new")}>New monitor</a></>}>
-      <Situation incidents={incidents} counts={board?.counts} present={present} members={members} />
+      <StatusBanners incidents={incidents} counts={board?.counts} fleetStatus={present} members={members} />
       <div class="glance">
-        <StateFigures counts={board?.counts} only={only} />
+        <StatusCounts counts={board?.counts} selectedState={only} />
         <RegionTiles regions={present.regions} />
       </div>
-      <Coverage />
+      <AlertCoverageWarning />
       {chosen.value.size > 0 ? <BulkBar /> : <div class="filter">
         <input id="filter" type="search" aria-label="Filter monitors" placeholder="Name, target or label:value" value={text}
           onInput={(event) => narrow({ text: event.currentTarget.value })} />
@@ -84,7 +84,7 @@ export function Monitors(): JSX.Element {
         {(text || only) && items.length > 0 && <p class="shown">{items.length.toLocaleString()} of {plural(total, "monitor")}. <a href={changedHref({ text: null, state: null })}>Show all</a></p>}
       </div>}
       {isPartial && <p role="status"><small>Showing the first {board.items.size} monitors, problems first. Loading the rest…</small></p>}
-      {uptimes.error && <p class="nothing refused" role="alert">Could not sort by uptime. {sentence(uptimes.error)}</p>}
+      {uptimes.error && <p class="nothing refused" role="alert">Could not sort by uptime. {formatError(uptimes.error)}</p>}
       {items.length > 0 && board ? (
         <div onPointerMove={touch} onFocusIn={touch}>
           <Matrix lines={lines} regions={board.regions} slow={slow} fold={fold} sorting={sorting} sortsByUptime={sortsByUptime} />

@@ -5,15 +5,15 @@ import { now } from "../api/client";
 import { useAll, useLoad } from "../api/load";
 import type { Channel, CreatedChannel } from "../api/types";
 import { mayCreate } from "../api/me";
-import { sentence } from "../errors";
-import { useAdding } from "../parts/use-add-form";
-import { ChannelForm, NewSecret } from "../notifications/channel-form";
+import { formatError } from "../errors";
+import { useAddForm } from "../parts/use-add-form";
+import { ChannelForm, SigningSecretNotice } from "../notifications/channel-form";
 import { ChannelIcon } from "../notifications/channel-icon";
 import { ChannelLine } from "../parts/channel-line";
 import { DeadLetters } from "../parts/dead-letters";
 import { Badge } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
-import { Routes } from "../notifications/route-list";
+import { RouteList } from "../notifications/route-list";
 import { Time } from "../parts/time";
 import { href } from "../routes";
 import { EVENT, type State } from "../words";
@@ -29,7 +29,7 @@ const DELIVERY: Record<string, [State, string]> = {
 
 export function Notifications(): JSX.Element {
   const { data, error, reload } = useAll("/channels", 5);
-  const [isAdding, setAdding] = useAdding("channel");
+  const [isAdding, setAdding] = useAddForm("channel");
   const [made, setMade] = useState<CreatedChannel>();
   const added = (channel?: CreatedChannel): void => {
     setMade(channel);
@@ -40,13 +40,13 @@ export function Notifications(): JSX.Element {
     <Page title="Notifications">
       <Card title="Channels" aside={mayCreate() && !isAdding && <button type="button" class="button main" onClick={() => setAdding(true)}>Add a channel</button>}>
         {isAdding && <div class="sunken whole"><ChannelForm close={added} /></div>}
-        <NewSecret of={made} />
+        <SigningSecretNotice channel={made} />
         {data?.length ? (
           <ul class="lines">{data.map((channel) => <ChannelLine key={channel.id} channel={channel} reload={reload} />)}</ul>
         ) : <Nothing error={error} loaded={data !== undefined}>No notification channels yet. Add one to receive alerts.</Nothing>}
       </Card>
       <DeadLetters />
-      <Routes />
+      <RouteList />
       <Deliveries channels={data ?? []} />
     </Page>
   );
@@ -67,7 +67,7 @@ function Deliveries({ channels }: { channels: Channel[] }): JSX.Element {
                   <ChannelIcon kind={channel?.kind ?? ""} />
                   <span class="grow">
                     <b>{one.subject}</b> incident {EVENT[one.kind]?.toLowerCase() ?? one.kind}
-                    <small class="message">To {channel?.name ?? "a deleted channel"}{one.recipient && ` (${one.recipient})`}. {one.state !== "delivered" && sentence(one.last_error)}</small>
+                    <small class="message">To {channel?.name ?? "a deleted channel"}{one.recipient && ` (${one.recipient})`}. {one.state !== "delivered" && formatError(one.last_error)}</small>
                   </span>
                   <Badge state={state}>{word}</Badge>
                   <Time at={one.created_at} now={now()} />

@@ -1,38 +1,47 @@
-// SLOs, ordered by the budget that is left.
+// The SLO list, sorted by remaining error budget.
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { useAll } from "../api/load";
 import { mayCreate } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
-import { byBudget } from "../slos/budget";
+import { compareByBudget } from "../slos/budget";
 import { ObjectiveForm } from "../slos/objective-form";
-import { ObjectiveLine } from "../slos/objective-row";
-import { selectionText } from "../parts/monitor-selection";
+import { ObjectiveRow } from "../slos/objective-row";
+import { describeSelection } from "../parts/monitor-selection";
 import { narrow, query } from "../routes";
 
-const RELOAD_SECONDS = 15;
-/** While an objective waits for its budget. */
-const WAITING_SECONDS = 2;
+const REFRESH_SECONDS = 15;
+/** Poll faster while an SLO's error budget is still being calculated. */
+const PENDING_REFRESH_SECONDS = 2;
 const MAX_SHOWN = 100;
 
-export function Objectives(): JSX.Element {
-  const [seconds, setSeconds] = useState(RELOAD_SECONDS);
-  const { data, error, reload } = useAll("/objectives", seconds);
+export function ObjectivesPage(): JSX.Element {
+  const [refreshSeconds, setRefreshSeconds] = useState(REFRESH_SECONDS);
+  const { data, error, reload } = useAll("/objectives", refreshSeconds);
+
   useEffect(
-    () => setSeconds(data?.some(({ state }) => !state) ? WAITING_SECONDS : RELOAD_SECONDS),
+    () =>
+      setRefreshSeconds(
+        data?.some(({ state }) => !state) ? PENDING_REFRESH_SECONDS : REFRESH_SECONDS,
+      ),
     [data],
   );
+
   const [isAdding, setAdding] = useState(false);
+
   const text = query.value.get("text") ?? "";
   const words = text.toLowerCase().split(/\s+/);
-  const found =
+  const objectives =
     data
-      ?.filter((one) =>
+      ?.filter((objective) =>
         words.every((word) =>
-          `${one.name} ${one.title ?? ""} ${selectionText(one)}`.toLowerCase().includes(word),
+          `${objective.name} ${objective.title ?? ""} ${describeSelection(objective)}`
+            .toLowerCase()
+            .includes(word),
         ),
       )
-      .sort(byBudget) ?? [];
+      .sort(compareByBudget) ?? [];
+
   return (
     <Page
       title="SLOs"
@@ -66,7 +75,7 @@ export function Objectives(): JSX.Element {
         />
       </div>
       <Card>
-        {(error || found.length === 0) && (
+        {(error || objectives.length === 0) && (
           <Nothing error={error} loaded={data !== undefined}>
             {text
               ? "No SLOs match this filter."
@@ -74,17 +83,17 @@ export function Objectives(): JSX.Element {
           </Nothing>
         )}
         <ul class={error ? "lines outdated" : "lines"}>
-          {found.slice(0, MAX_SHOWN).map((one) => (
-            <ObjectiveLine key={one.id} objective={one} reload={reload} />
+          {objectives.slice(0, MAX_SHOWN).map((objective) => (
+            <ObjectiveRow key={objective.id} objective={objective} reload={reload} />
           ))}
         </ul>
-        {found.length > MAX_SHOWN && (
+        {objectives.length > MAX_SHOWN && (
           <p class="hint">
-            {found.length - MAX_SHOWN} more not shown. Use the filter to find an SLO.
+            {objectives.length - MAX_SHOWN} more not shown. Use the filter to find an SLO.
           </p>
         )}
       </Card>
-      {found.length > 0 && (
+      {objectives.length > 0 && (
         <p class="hint">
           The error budget is the downtime that the target allows. A burn rate of 1 uses the whole
           budget by the end of the SLO window. The dashed line marks an exhausted budget.

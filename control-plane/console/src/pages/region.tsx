@@ -1,39 +1,42 @@
-// One region: what differs there, its agents, and its monitors beside the other regions.
+// A region's page, with its problems, its agents, and a comparison with the other regions.
 import type { JSX } from "preact";
 import { live, titleOf } from "../api/board";
 import { useAll } from "../api/load";
 import type { MonitorComparison } from "../api/types";
-import { QUANTILES, type Quantile, cellOf, elsewhere } from "../regions/grading";
-import { Agents } from "../regions/agent-table";
-import { Comparison, Figure } from "../regions/comparison";
-import { Differences, useDifferences } from "../regions/differences";
+import { QUANTILES, type Quantile, gradeRegion, medianOfOtherRegions } from "../regions/grading";
+import { AgentTable } from "../regions/agent-table";
+import { RegionComparison, GradedMetric } from "../regions/comparison";
+import { DifferenceList, useDifferences } from "../regions/differences";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
-import { Now } from "../regions/region-table";
-import { slowTime } from "../monitors/slowdowns";
-import { type Range, rangeQuery } from "../charts/time-range";
+import { CurrentStatus } from "../regions/region-table";
+import { formatSlowdownPeriod } from "../monitors/slowdowns";
+import { type TimeRange, rangeQuery } from "../charts/time-range";
 import { href, monitorHref } from "../routes";
 import { exactMillis, percent, plural } from "../time";
 
-const UNDER = ["Regions", "/regions"] as const;
+const BREADCRUMB = ["Regions", "/regions"] as const;
 
-/** `name` can also be the region's id, which stays when the region is renamed. */
+/** `name` can also be the region's ID, so that links survive a rename. */
 export function RegionPage({ name }: { name: string }): JSX.Element {
   const { data, error } = useAll("/regions", 15);
-  const region = data?.find((one) => one.name === name.toLowerCase() || one.id === name);
+  const region = data?.find(
+    (candidate) => candidate.name === name.toLowerCase() || candidate.id === name,
+  );
   if (!region) {
     return (
-      <Page title={name} under={UNDER}>
+      <Page title={name} under={BREADCRUMB}>
         <Nothing error={error} loaded={data !== undefined}>
           Region not found. It may have been renamed. <a href={href("/regions")}>Regions</a>
         </Nothing>
       </Page>
     );
   }
+
   return (
     <Page
       title={region.name}
-      under={UNDER}
+      under={BREADCRUMB}
       badge={region.private && <span class="badge">Private</span>}
       actions={
         <a class="button" href={href("/regions")}>
@@ -43,57 +46,64 @@ export function RegionPage({ name }: { name: string }): JSX.Element {
     >
       <RegionDifferences region={region.name} />
       <Card title="Agents">
-        <Agents region={region.name} />
+        <AgentTable region={region.name} />
       </Card>
-      <Comparison measures={QUANTILES} region={region.name}>
+      <RegionComparison metrics={QUANTILES} region={region.name}>
         {(monitors, quantile, range) => (
           <Card title="Monitors">
-            <Monitors region={region.name} monitors={monitors} quantile={quantile} range={range} />
+            <MonitorTable
+              region={region.name}
+              monitors={monitors}
+              quantile={quantile}
+              range={range}
+            />
           </Card>
         )}
-      </Comparison>
+      </RegionComparison>
     </Page>
   );
 }
 
 function RegionDifferences({ region }: { region: string }): JSX.Element {
   const loaded = useDifferences({ region });
-  const place = live.value?.regions.indexOf(region) ?? -1;
-  const seats = [...(live.value?.items.values() ?? [])].flatMap(
-    (item) => (item.enabled && item.seats[place]) || [],
+  const regionIndex = live.value?.regions.indexOf(region) ?? -1;
+  const statuses = [...(live.value?.items.values() ?? [])].flatMap(
+    (item) => (item.enabled && item.seats[regionIndex]) || [],
   );
-  const unknown = seats.filter((seat) => seat.state === "unknown").length;
-  // A region without data has no differences either.
-  const isCalm =
-    seats.length > 0 && unknown === 0 && !loaded.error && loaded.data?.items.length === 0;
+  const unknownCount = statuses.filter((regionStatus) => regionStatus.state === "unknown").length;
+
+  // An empty list of differences only means healthy if the region is reporting data.
+  const hasNoProblems =
+    statuses.length > 0 && unknownCount === 0 && !loaded.error && loaded.data?.items.length === 0;
+
   return (
     <>
-      {unknown > 0 && (
+      {unknownCount > 0 && (
         <div class="standing">
           <p>
-            <Glyph state="unknown" /> No data from this region for {unknown.toLocaleString()} of{" "}
-            {plural(seats.length, "monitor")}.
+            <Glyph state="unknown" /> No data from this region for {unknownCount.toLocaleString()}{" "}
+            of {plural(statuses.length, "monitor")}.
           </p>
         </div>
       )}
-      {isCalm && (
+      {hasNoProblems && (
         <div class="standing">
           <p>No problems specific to this region.</p>
         </div>
       )}
-      <Differences loaded={loaded} isDetailed />
+      <DifferenceList loaded={loaded} isDetailed />
     </>
   );
 }
 
-interface MonitorsProps {
+interface MonitorTableProps {
   region: string;
   monitors: MonitorComparison[];
   quantile: Quantile;
-  range: Range;
+  range: TimeRange;
 }
 
-const Monitors = ({ region, monitors, quantile, range }: MonitorsProps): JSX.Element => (
+const MonitorTable = ({ region, monitors, quantile, range }: MonitorTableProps): JSX.Element => (
   <Scrolls label={`Monitors in ${region}`}>
     <table class="figures">
       <thead>
@@ -110,10 +120,11 @@ const Monitors = ({ region, monitors, quantile, range }: MonitorsProps): JSX.Ele
       </thead>
       <tbody>
         {monitors.map(({ monitor_id, monitor, regions }) => {
-          const here = regions.find((one) => one.region === region);
-          const slowdown = here?.slowdowns[0];
+          const stats = regions.find((candidate) => candidate.region === region);
+          const slowdown = stats?.slowdowns[0];
+
           return (
-            here && (
+            stats && (
               <tr key={monitor_id}>
                 <th scope="row">
                   <a
@@ -127,27 +138,30 @@ const Monitors = ({ region, monitors, quantile, range }: MonitorsProps): JSX.Ele
                   </a>
                 </th>
                 <td class="now">
-                  <Now figures={here} />
+                  <CurrentStatus stats={stats} />
                 </td>
                 <td class="number" data-label="Availability">
-                  <Figure cell={cellOf(here, regions, "availability")} measure="availability" />
+                  <GradedMetric
+                    cell={gradeRegion(stats, regions, "availability")}
+                    metric="availability"
+                  />
                 </td>
                 <td class="number other" data-label="Other regions">
-                  {percent(elsewhere(regions, region, "availability"))}
+                  {percent(medianOfOtherRegions(regions, region, "availability"))}
                 </td>
                 <td class="number" data-label={quantile}>
-                  <Figure cell={cellOf(here, regions, quantile)} measure={quantile} />
+                  <GradedMetric cell={gradeRegion(stats, regions, quantile)} metric={quantile} />
                 </td>
                 <td class="number other" data-label="Other regions">
-                  {exactMillis(elsewhere(regions, region, quantile)) || "–"}
+                  {exactMillis(medianOfOtherRegions(regions, region, quantile)) || "–"}
                 </td>
                 <td class="number" data-label="vs baseline">
-                  <Figure cell={cellOf(here, regions, "change")} measure="change" />
+                  <GradedMetric cell={gradeRegion(stats, regions, "change")} metric="change" />
                 </td>
                 <td class="rest wraps">
                   {slowdown && (
                     <>
-                      {slowdown.summary} <small>{slowTime(slowdown)}</small>
+                      {slowdown.summary} <small>{formatSlowdownPeriod(slowdown)}</small>
                     </>
                   )}
                 </td>

@@ -2,30 +2,30 @@
 import type { JSX } from "preact";
 import { isEmpty, live } from "../api/board";
 import { useLoad } from "../api/load";
-import { may } from "../api/me";
-import { usePresent } from "../dashboard/fleet-status";
+import { hasRole } from "../api/me";
+import { useFleetStatus } from "../dashboard/fleet-status";
 import { RegionTiles } from "../dashboard/tiles";
-import { Agents } from "../regions/agent-table";
-import { Differences } from "../regions/differences";
-import { Enrol } from "../regions/enrolment-form";
+import { AgentTable } from "../regions/agent-table";
+import { DifferenceList } from "../regions/differences";
+import { EnrolmentForm } from "../regions/enrolment-form";
 import { Tabs } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
 import { RegionForm } from "../regions/region-form";
 import { RegionGrid } from "../regions/region-grid";
-import { Versions } from "../regions/agent-versions";
+import { AgentVersions } from "../regions/agent-versions";
 import { href, narrow, query, regionHref } from "../routes";
 
 const VIEWS = [["compare", "Compare"], ["agents", "Agents"]] as const;
 
 export function Regions(): JSX.Element {
-  const { regions, differences } = usePresent();
+  const { regions, differences } = useFleetStatus();
   const hasComparison = !isEmpty.value && live.value?.regions.length !== 0;
   const view = VIEWS.find(([word]) => word === query.value.get("view"))?.[0] ?? (hasComparison ? "compare" : "agents");
   return (
-    <Page title="Regions" actions={view === "compare" && may("admin") && <a class="button main" href={href("/regions?view=agents")}>Add a region</a>}>
+    <Page title="Regions" actions={view === "compare" && hasRole("admin") && <a class="button main" href={href("/regions?view=agents")}>Add a region</a>}>
       <div class="filter"><Tabs label="View" value={view} options={VIEWS} choose={(chosen) => narrow({ view: chosen })} /></div>
       <div class="glance"><RegionTiles regions={regions} /></div>
-      {view === "compare" ? <><Differences loaded={differences} /><RegionGrid /></> : <Fleet />}
+      {view === "compare" ? <><DifferenceList loaded={differences} /><RegionGrid /></> : <Fleet />}
     </Page>
   );
 }
@@ -34,11 +34,11 @@ function Fleet(): JSX.Element {
   const regions = useLoad("/regions", { query: { limit: 200 } }, 5);
   return (
     <>
-      {may("admin") && <Card title="Install an agent"><Enrol reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} /></Card>}
-      <Versions />
+      {hasRole("admin") && <Card title="Install an agent"><EnrolmentForm reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} /></Card>}
+      <AgentVersions />
       {regions.data?.items.map((region) => (
         <Card key={region.id} title={region.private ? `${region.name} (private)` : region.name} aside={<a href={regionHref(region.name)}>View region</a>}>
-          <Agents region={region.name} />
+          <AgentTable region={region.name} />
           <RegionForm region={region} reload={regions.reload} />
         </Card>
       ))}

@@ -1,37 +1,37 @@
-// Reports, the schedules that mail them, and the corrections that they include.
+// The reports page, with tabs for reports, email schedules and uptime corrections.
 import type { JSX } from "preact";
 import { Tabs } from "../parts/form";
 import { Page } from "../parts/page";
-import { Corrections } from "../reports/corrections";
+import { CorrectionList } from "../reports/corrections";
 import { ReportForm } from "../reports/report-form";
-import { Schedules } from "../reports/schedules";
+import { ScheduleList } from "../reports/schedules";
 import { narrow, query } from "../routes";
 
-const PARTS = [
+const TABS = [
   ["", "Report"],
   ["schedules", "Schedules"],
   ["corrections", "Corrections"],
 ] as const;
 
-export function Reports(): JSX.Element {
-  const part = query.value.get("part") ?? "";
+export function ReportsPage(): JSX.Element {
+  const tab = query.value.get("part") ?? "";
   return (
     <Page title="Reports">
       <div class="filter">
         <Tabs
           label="Section"
-          value={part}
-          options={PARTS}
-          choose={(word) => narrow({ part: word })}
+          value={tab}
+          options={TABS}
+          choose={(selected) => narrow({ part: selected })}
         />
       </div>
-      {part === "schedules" ? (
-        <Schedules />
-      ) : part === "corrections" ? (
-        <Corrections />
-      ) : (
-        <ReportForm />
-      )}
+      <TabContent tab={tab} />
     </Page>
   );
+}
+
+function TabContent({ tab }: { tab: string }): JSX.Element {
+  if (tab === "schedules") return <ScheduleList />;
+  if (tab === "corrections") return <CorrectionList />;
+  return <ReportForm />;
 }

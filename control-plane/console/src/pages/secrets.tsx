@@ -2,19 +2,20 @@
 import type { JSX } from "preact";
 import { isAdmin } from "../auth/permissions";
 import { useSecrets } from "../api/secrets";
-import { me as signedInPerson } from "../api/me";
+import { me as currentUser } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
-import { NewSecret } from "../secrets/secret-forms";
-import { SecretLine } from "../secrets/secret-row";
+import { NewSecretForm } from "../secrets/secret-forms";
+import { SecretRow } from "../secrets/secret-row";
 import { narrow, query } from "../routes";
-import { matches, reference } from "../secrets/draft";
+import { matchesFilter, secretReference } from "../secrets/draft";
 
-export function Secrets(): JSX.Element {
+export function SecretsPage(): JSX.Element {
   const { data, error, reload } = useSecrets(15);
-  const me = signedInPerson.value;
+  const me = currentUser.value;
   const text = query.value.get("text") ?? "";
-  const shown = data?.filter((secret) => matches(secret, text)) ?? [];
-  const none = isAdmin(me) ? "No secrets yet." : "No secrets yet. An admin can add one.";
+  const secrets = data?.filter((secret) => matchesFilter(secret, text)) ?? [];
+  const emptyMessage = isAdmin(me) ? "No secrets yet." : "No secrets yet. An admin can add one.";
+
   return (
     <Page title="Secrets">
       <div class="filter">
@@ -29,24 +30,24 @@ export function Secrets(): JSX.Element {
       </div>
       <Card>
         <p class="hint">
-          Reference a secret in a monitor or channel as <code>{reference("NAME")}</code>. Secrets
-          are only sent to their allowed hosts, and their values are never displayed.
+          Reference a secret in a monitor or channel as <code>{secretReference("NAME")}</code>.
+          Secrets are only sent to their allowed hosts, and their values are never displayed.
         </p>
-        {shown.length > 0 && (
+        {secrets.length > 0 && (
           <ul class="lines">
-            {shown.map((secret) => (
-              <SecretLine key={secret.id} secret={secret} me={me} reload={reload} />
+            {secrets.map((secret) => (
+              <SecretRow key={secret.id} secret={secret} me={me} reload={reload} />
             ))}
           </ul>
         )}
-        {(shown.length === 0 || error) && (
+        {(secrets.length === 0 || error) && (
           <Nothing error={error} loaded={data !== undefined}>
-            {text ? "No secrets match this filter." : none}
+            {text ? "No secrets match this filter." : emptyMessage}
           </Nothing>
         )}
         {isAdmin(me) && (
-          <NewSecret
-            added={() => {
+          <NewSecretForm
+            onAdded={() => {
               narrow({ text: null });
               reload();
             }}

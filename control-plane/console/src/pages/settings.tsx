@@ -4,17 +4,17 @@ import { isAdmin } from "../auth/permissions";
 import { signOut } from "../api/client";
 import { useLoad } from "../api/load";
 import { reloadMe, me as signedInPerson } from "../api/me";
-import { colours } from "../settings/colour-scheme";
+import { colourScheme } from "../settings/colour-scheme";
 import { letters } from "../keys";
 import { Account } from "../parts/account";
 import { AuditLog } from "../parts/audit-log";
 import { Action, Tabs } from "../parts/form";
-import { Organisation, TwoFactorPolicy } from "../settings/organisation";
+import { OrganisationForm, TwoFactorPolicy } from "../settings/organisation";
 import { Card, Page } from "../parts/page";
 import { People } from "../parts/people";
-import { Readiness } from "../settings/readiness";
-import { Smtp } from "../settings/smtp";
-import { Sources } from "../settings/sources";
+import { ReadinessChecklist } from "../settings/readiness";
+import { SmtpPanel } from "../settings/smtp";
+import { SourceList } from "../settings/sources";
 import { ApiTokens } from "../parts/tokens";
 import { narrow, query } from "../routes";
 import { bytes, showUtc, utc } from "../time";
@@ -31,11 +31,11 @@ export function Settings(): JSX.Element {
     <Page title="Settings" actions={<Action act={signOut}>Sign out</Action>}>
       {isAdmin(me) && <div class="filter"><Tabs label="Section" value={part} options={PARTS} choose={(word) => narrow({ part: word })} /></div>}
       {part === "" && me && <><Account me={me} reload={reloadMe} /><Display /></>}
-      {part === "organisation" && me && <><Organisation name={me.organisation.name} /><TwoFactorPolicy isRequired={me.organisation.require_second_factor === true} /><Sources /></>}
+      {part === "organisation" && me && <><OrganisationForm name={me.organisation.name} /><TwoFactorPolicy isRequired={me.organisation.require_second_factor === true} /><SourceList /></>}
       {part === "people" && me && <People me={me} />}
       {part === "tokens" && <ApiTokens />}
-      {part === "email" && <Smtp />}
-      {part === "readiness" && <Readiness />}
+      {part === "email" && <SmtpPanel />}
+      {part === "readiness" && <ReadinessChecklist />}
       {part === "audit" && <AuditLog />}
       {part === "disk" && <Disk />}
     </Page>
@@ -45,7 +45,7 @@ export function Settings(): JSX.Element {
 const Display = (): JSX.Element => (
   <Card id="display" title="Display">
     <div class="inline">
-      <Tabs label="Theme" value={colours.value} options={COLOURS} choose={(word) => { colours.value = word; }} />
+      <Tabs label="Theme" value={colourScheme.value} options={COLOURS} choose={(word) => { colourScheme.value = word; }} />
       <Tabs label="Time zone" value={utc.value ? "utc" : "local"} options={[["local", "Local time"], ["utc", "UTC"]]} choose={(word) => showUtc(word === "utc")} />
       <label><input type="checkbox" checked={letters.value} onChange={() => { letters.value = !letters.value; }} /> Single-key shortcuts</label>
     </div>

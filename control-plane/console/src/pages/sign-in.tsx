@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { asksForPassword } from "../auth/permissions";
+import { showsPasswordFields } from "../auth/permissions";
 import { Refused, api, join, register, signIn } from "../api/client";
 import { useLoad } from "../api/load";
 import type { SignInMethods } from "../api/types";
@@ -9,9 +9,9 @@ import { Invitation } from "../auth/invitation";
 import { Undo, did } from "../parts/undo";
 import { go, href, path, query } from "../routes";
 import { BASE_PATH } from "../base";
-import { typedCode } from "../onboarding/setup-code";
+import { parseSetupCode } from "../onboarding/setup-code";
 import { rememberPage } from "../auth/sso-return";
-import { ownAgent, setupCode } from "../onboarding/single-host";
+import { expectsLocalAgent, setupCode } from "../onboarding/single-host";
 
 /** Enter presses the first button. */
 const WAYS_IN = [["login", "Sign in"], ["register", "Create account"]];
@@ -42,7 +42,7 @@ async function registerWithCode(email: string, password: string, code: string, o
     setupCode.value = "";
     throw new Refused(403, refused.message, [{ field: "setup_code", rule: refused.message }]);
   }
-  ownAgent.value = "yes";
+  expectsLocalAgent.value = "yes";
 }
 
 const OrganisationField = ({ problems }: { problems: Problems }): JSX.Element => (
@@ -83,7 +83,7 @@ function Entrance(): JSX.Element {
       const account = [text("email"), text("password")] as const;
       const organisation = text("organisation").trim();
       if (text("action") === "register") {
-        await (needsSetupCode ? registerWithCode(...account, setupCode.value || typedCode(text("setup_code")), organisation) : register(...account, "", organisation));
+        await (needsSetupCode ? registerWithCode(...account, setupCode.value || parseSetupCode(text("setup_code")), organisation) : register(...account, "", organisation));
       }
       await signIn(...account, text("code"));
       setupCode.value = "";
@@ -95,7 +95,7 @@ function Entrance(): JSX.Element {
     }
   };
   const [wantsPassword, setWantsPassword] = useState(false);
-  if (!asksForPassword(methods, wantsPassword)) {
+  if (!showsPasswordFields(methods, wantsPassword)) {
     return (
       <div class="card">
         <h1>HyperVerge</h1>

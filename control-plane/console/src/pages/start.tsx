@@ -1,40 +1,49 @@
-// Three steps from an empty installation to a test message that arrived. Each ticks itself off.
+// The setup guide: install an agent, add a monitor and send a test notification.
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { live } from "../api/board";
 import { useLoad } from "../api/load";
-import { may } from "../api/me";
+import { hasRole } from "../api/me";
 import type { ChannelTest } from "../api/types";
 import { Page } from "../parts/page";
 import { href } from "../routes";
 import { AgentStep } from "../onboarding/agent-step";
-import { isStarting } from "../onboarding/continue-setup";
+import { isOnboarding } from "../onboarding/continue-setup";
 import { ChannelStep } from "../onboarding/channel-step";
-import { TargetStep } from "../onboarding/monitor-step";
+import { MonitorStep } from "../onboarding/monitor-step";
 import "../onboarding/onboarding.css";
 
 const REFRESH_SECONDS = 2;
 
-export function Start(): JSX.Element {
+export function OnboardingPage(): JSX.Element {
   const agents = useLoad("/agents", { query: { limit: 200, state: "enrolled" } }, REFRESH_SECONDS);
-  const online = agents.data?.items.filter((agent) => agent.last_heartbeat_at && !agent.lost_at);
-  /** The board has a new monitor only after a moment. */
-  const [created, setCreated] = useState<string>();
-  const monitor = live.value?.items.get(created ?? "") ?? live.value?.items.values().next().value;
-  const [tested, setTested] = useState<ChannelTest | null>(null);
-  const isChecked = monitor?.enabled === true && monitor.verdict !== "unknown";
-  const isReady = Boolean(online?.length) && isChecked && tested?.accepted === true;
+  const onlineAgents = agents.data?.items.filter(
+    (agent) => agent.last_heartbeat_at && !agent.lost_at,
+  );
+
+  /** Remember the new monitor's ID, because the dashboard data takes a moment to include it. */
+  const [createdId, setCreatedId] = useState<string>();
+  const monitor = live.value?.items.get(createdId ?? "") ?? live.value?.items.values().next().value;
+  const [testResult, setTestResult] = useState<ChannelTest | null>(null);
+  const hasFirstResult = monitor?.enabled === true && monitor.verdict !== "unknown";
+  const isReady = Boolean(onlineAgents?.length) && hasFirstResult && testResult?.accepted === true;
+
   useEffect(() => {
-    isStarting.value = !isReady;
+    isOnboarding.value = !isReady;
   }, [isReady]);
+
   return (
     <Page title="Welcome">
       <div class="start">
         <p class="lead">Set up your first monitor and alert in three steps.</p>
         <ol class="card">
-          <AgentStep online={online} error={agents.error} />
-          <TargetStep id={monitor?.id ?? created} isDone={isChecked} created={setCreated} />
-          <ChannelStep tested={tested} setTested={setTested} />
+          <AgentStep onlineAgents={onlineAgents} error={agents.error} />
+          <MonitorStep
+            id={monitor?.id ?? createdId}
+            isDone={hasFirstResult}
+            onCreated={setCreatedId}
+          />
+          <ChannelStep testResult={testResult} setTestResult={setTestResult} />
         </ol>
         <div role="status">
           {isReady && (
@@ -51,7 +60,7 @@ export function Start(): JSX.Element {
                 <a class="button" href={href("/regions?view=agents")}>
                   Add a region
                 </a>
-                {may("admin") && (
+                {hasRole("admin") && (
                   <a class="button" href={href("/settings?part=readiness")}>
                     Prepare for production
                   </a>

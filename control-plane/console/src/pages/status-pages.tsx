@@ -11,7 +11,7 @@ import { Card, Nothing, Page } from "../parts/page";
 import { PageEditor } from "../parts/page-editor";
 import { StatusPosts } from "../parts/status-posts";
 import { href, linkedField, readdress } from "../routes";
-import { showTarget } from "../scroll-to-anchor";
+import { scrollToAnchor } from "../scroll-to-anchor";
 
 export function StatusPages(): JSX.Element {
   const { data, error, reload } = useAll("/status-pages", 10);
@@ -20,7 +20,7 @@ export function StatusPages(): JSX.Element {
   const field = mayCreate() ? linkedField.value : "";
   const edit = (page?: StatusPage): void => {
     setEdited({ page });
-    if (field) showTarget(`field-${field}`);
+    if (field) scrollToAnchor(`field-${field}`);
   };
   const done = (): void => {
     readdress(href("/status-pages"));

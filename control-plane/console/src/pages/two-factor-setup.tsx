@@ -1,4 +1,4 @@
-// The only page for a user who lacks the 2FA that their organisation requires.
+// Shown instead of the console until the user sets up the 2FA that their organisation requires.
 import type { JSX } from "preact";
 import { signOut } from "../api/client";
 import { reloadMe } from "../api/me";

@@ -5,16 +5,16 @@ import { askNow } from "../api/board";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Backtest, Monitor } from "../api/types";
-import { POLICY, REGIONS } from "../monitor-form/fields/policy";
-import { type Spec, fieldsOf, shownOptions, valueAt, withValue } from "../monitor-form/field";
-import { Sections } from "../monitor-form/sections";
+import { POLICY_SECTION, REGIONS_SECTION } from "../monitor-form/fields/policy";
+import { type MonitorDraft, fieldPaths, visibleFields, valueAt, withValue } from "../monitor-form/field";
+import { FormSections } from "../monitor-form/sections";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
 import { Time } from "../parts/time";
 import { go } from "../routes";
 import { span } from "../time";
 
-const SECTIONS = [REGIONS, POLICY];
+const SECTIONS = [REGIONS_SECTION, POLICY_SECTION];
 const DAY_MS = 86_400_000;
 const RANGES = [["1", "24 hours"], ["7", "7 days"], ["30", "30 days"]] as const;
 type Days = (typeof RANGES)[number][0];
@@ -36,15 +36,15 @@ export function WhatIf({ id }: { id: string }): JSX.Element {
 }
 
 function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
-  const [spec, setSpec] = useState<Spec>({ policy: { ...monitor.policy }, regions: monitor.regions ?? ["*"] });
+  const [spec, setSpec] = useState<MonitorDraft>({ policy: { ...monitor.policy }, regions: monitor.regions ?? ["*"] });
   const [days, setDays] = useState<Days>("7");
   const [seen, setSeen] = useState<Backtest | null>(null);
   const [problems, setProblems] = useState<Problems>({});
   const kind = monitor.kind ?? "http";
-  const options = shownOptions(SECTIONS, kind, spec);
+  const options = visibleFields(SECTIONS, kind, spec);
   // Both requests keep what they do not name, so a cleared field names its default.
-  const cleared = options.filter(({ at }) => valueAt(spec, at) === undefined && valueAt(monitor, at) !== undefined);
-  const { policy } = cleared.reduce<Spec>((whole, { at, usual }) => withValue(whole, at, usual ?? null), spec);
+  const cleared = options.filter(({ path: at }) => valueAt(spec, at) === undefined && valueAt(monitor, at) !== undefined);
+  const { policy } = cleared.reduce<MonitorDraft>((whole, { path: at, defaultValue: usual }) => withValue(whole, at, usual ?? null), spec);
   const compare = async (): Promise<void> => {
     const to = now() - 1000;
     const body = { monitor: monitor.id, policy, regions: spec.regions, to: new Date(to).toISOString(), from: new Date(to - Number(days) * DAY_MS).toISOString() };
@@ -65,8 +65,8 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
     <>
       <div class="standing"><p>Test a different alert policy against past check results to see which alerts it would have sent. The monitor is unchanged until you apply the policy.</p></div>
       <Card>
-        <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
-        <Rest problems={problems} shown={options.flatMap(fieldsOf)} />
+        <FormSections sections={SECTIONS} kind={kind} values={spec} problems={problems} change={setSpec} />
+        <Rest problems={problems} shown={options.flatMap(fieldPaths)} />
         <div class="inline">
           <Tabs label="Time" value={days} options={RANGES} choose={setDays} />
           <Action class="button main" act={compare}>Compare</Action>

@@ -7,7 +7,7 @@ import type { Me, NewSecondFactor } from "../api/types";
 import { describeRole } from "../auth/teams";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
-import { ProviderLink } from "../auth/link-sso-account";
+import { LinkSsoAccount } from "../auth/link-sso-account";
 import { Time } from "./time";
 import { did } from "./undo";
 
@@ -25,7 +25,7 @@ export const Account = ({ me, reload }: AccountProps): JSX.Element => (
         <Card id="two-factor" title="Two-factor authentication (2FA)"><SecondFactor me={me} reload={reload} /></Card>
       </div>
     )}
-    {me.provider && <ProviderLink me={me} provider={me.provider} />}
+    {me.provider && <LinkSsoAccount me={me} provider={me.provider} />}
     <SignedIn />
   </>
 );

@@ -1,7 +1,7 @@
 // Which monitors a list shows, and in what order.
 import { useCallback, useRef, useState } from "preact/hooks";
 import type { BoardItem, RegionDifference } from "../api/types";
-import type { CauseLine } from "../dashboard/causes";
+import type { CauseGroup } from "../dashboard/causes";
 import { compare, nameKey } from "../dashboard/sorting";
 import { ORDER, type State } from "../words";
 import { shownState, toState } from "./glyph";
@@ -57,7 +57,7 @@ export interface Head {
   isFolded: boolean;
 }
 
-export type Line = BoardItem | Head | CauseLine;
+export type Line = BoardItem | Head | CauseGroup;
 
 export function grouped(items: BoardItem[], label: string, folded: ReadonlySet<string>): Line[] {
   const groups = [...Map.groupBy(items, (item) => item.labels[label] ?? "")];

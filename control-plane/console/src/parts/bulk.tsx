@@ -3,14 +3,14 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { askNow, live } from "../api/board";
-import { changeMonitors } from "../api/bulk";
+import { updateMonitors } from "../api/bulk";
 import { Refused, answer, api, byId } from "../api/client";
 import { silence } from "../api/silence";
 import type { BoardItem } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { plural } from "../time";
 import { STATE } from "../words";
-import { ask } from "./confirm-dialog";
+import { confirmAction } from "./confirm-dialog";
 import { Action } from "./form";
 import { toState } from "./glyph";
 import { lazy } from "./lazy";
@@ -48,7 +48,7 @@ const item = (id: string): BoardItem | undefined => live.value?.items.get(id);
 
 async function enable(ids: string[], enabled: boolean): Promise<void> {
   const others = ids.filter((id) => item(id)?.enabled === !enabled);
-  did(await changeMonitors(ids, { enabled }), others.length > 0 ? () => changeMonitors(others, { enabled: !enabled }) : undefined);
+  did(await updateMonitors(ids, { enabled }), others.length > 0 ? () => updateMonitors(others, { enabled: !enabled }) : undefined);
 }
 
 async function deletionQuestion(ids: string[]): Promise<string> {
@@ -63,11 +63,11 @@ async function deletionQuestion(ids: string[]): Promise<string> {
 
 /** Stops at the first refusal. What is left stays chosen. */
 async function remove(ids: string[]): Promise<void> {
-  if (!(await ask(await deletionQuestion(ids), { confirm: "Delete", danger: true }))) return;
+  if (!(await confirmAction(await deletionQuestion(ids), { confirmLabel: "Delete", danger: true }))) return;
   for (const [count, id] of ids.entries()) {
     await api.DELETE("/monitors/{id}", byId(id)).catch((error: Error) => {
       if (error instanceof Refused && error.status === 404) return;
-      throw new Error(`${plural(count, "monitor")} deleted. ${item(id)?.name}: ${sentence(error)}`);
+      throw new Error(`${plural(count, "monitor")} deleted. ${item(id)?.name}: ${formatError(error)}`);
     });
   }
   chooseNone();

@@ -1,6 +1,6 @@
 // Kinds of channels, and what each must know.
 import type { ChannelConfig, ChannelKind } from "../api/types";
-import { mailAddresses } from "./picker-input";
+import { parseEmailAddresses } from "./picker-input";
 import type { Problems } from "./form";
 
 export const NAMES: Record<string, string> = {
@@ -115,7 +115,7 @@ export function configOf(kind: ChannelKind, typed: Record<string, string>): Chan
   const given = ENTRIES[kind].map(({ name }) => [name, (typed[name] ?? "").trim()] as const).filter(([, text]) => text);
   const split = (name: string, text: string): unknown => {
     if (ENTRIES[kind].some((entry) => entry.name === name && entry.isFlag)) return true;
-    if (name === "to" && kind === "email") return mailAddresses(text);
+    if (name === "to" && kind === "email") return parseEmailAddresses(text);
     if (name !== "headers") return text;
     const pairs = text.split("\n").filter((line) => line.trim()).map((line) => line.split(/:(.*)/s));
     return Object.fromEntries(pairs.map(([header = "", value = ""]) => [header.trim(), value.trim()]));

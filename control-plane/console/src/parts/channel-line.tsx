@@ -3,15 +3,15 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId, now } from "../api/client";
 import type { Channel, ChannelTest } from "../api/types";
-import { may, mayEdit } from "../api/me";
-import { sentence } from "../errors";
+import { hasRole, mayEdit } from "../api/me";
+import { formatError } from "../errors";
 import { channelTeam } from "../auth/teams";
 import { duration, span } from "../time";
 import { ChannelIcon } from "../notifications/channel-icon";
 import { NAMES } from "./channel-kinds";
 import { FallbackCoverage } from "../notifications/channel-fallback";
 import { ChannelForm } from "../notifications/channel-form";
-import { TestAnswers, sendTest } from "../notifications/channel-test";
+import { ChannelTestResults, sendTest } from "../notifications/channel-test";
 import { Action } from "./form";
 import { Badge } from "./glyph";
 import { Words } from "./templates";
@@ -57,10 +57,10 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
           {channel.enabled && channel.failing_since && <Badge state="down">{`Failing for ${span(now() - Date.parse(channel.failing_since))}`}</Badge>}
         </span>
         <small class="message">{[NAMES[channel.kind] ?? channel.kind, valuesOf(channel).map(shown).filter(Boolean).join(", "), ...options].filter(Boolean).join(" · ")}</small>
-        {channel.disabled_reason && channel.disabled_reason !== MANUALLY_DISABLED && <span class="rule">{sentence(channel.disabled_reason)}</span>}
+        {channel.disabled_reason && channel.disabled_reason !== MANUALLY_DISABLED && <span class="rule">{formatError(channel.disabled_reason)}</span>}
         {said && <span role="status">{said}</span>}
       </span>
-      {(channel.fallback ? may("admin") : mayEdit(channelTeam(channel))) && (
+      {(channel.fallback ? hasRole("admin") : mayEdit(channelTeam(channel))) && (
         <span class="inline">
           {channel.public_key && <Action class="button small" act={renew}>Rotate secret</Action>}
           <Action class="button small" act={test}>Send a test</Action>
@@ -70,7 +70,7 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
         </span>
       )}
       {channel.fallback && <FallbackCoverage channel={channel} />}
-      {tested && <TestAnswers name={channel.name} test={tested} />}
+      {tested && <ChannelTestResults name={channel.name} test={tested} />}
       {isOpen && (
         <div class="sunken whole">
           <ChannelForm channel={channel} close={() => { setOpen(false); setTested(null); reload(); }} />

@@ -4,11 +4,11 @@ import { useState } from "preact/hooks";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { useRead } from "../api/load";
-import { firstResults } from "../api/results";
+import { fetchFirstNonEmptyPage } from "../api/results";
 import type { CheckResult } from "../api/types";
 import { clock, fullWithSeconds, millis, moment } from "../time";
-import { reason } from "../words";
-import { CheckFacts } from "../monitors/check-details";
+import { reasonLabel } from "../words";
+import { CheckDetails } from "../monitors/check-details";
 import { Tabs } from "./form";
 import { Glyph, outcomeState } from "./glyph";
 import { Card, Nothing } from "./page";
@@ -39,7 +39,7 @@ export function Checks({ id, from, to }: ChecksProps): JSX.Element {
   const setPages = (cursors: string[]): void => setVisited({ list, cursors });
   const [open, setOpen] = useState("");
   const cursor = pages.at(-1);
-  const { data, isCurrent, error } = useRead(`${list}${cursor}`, () => firstResults({ path: { id }, query: { ...asked, cursor } }), cursor ? 0 : outcome ? 60 : 10);
+  const { data, isCurrent, error } = useRead(`${list}${cursor}`, () => fetchFirstNonEmptyPage({ path: { id }, query: { ...asked, cursor } }), cursor ? 0 : outcome ? 60 : 10);
   const scale = Math.max(1, ...(data?.items.map((check) => total(check.phases)) ?? []));
   const isFiltered = Boolean(region || outcome || range.from || range.to);
   const none = data?.next_cursor ? "No matching checks yet. Select Older to search further back." : cursor ? "No older checks." : isFiltered ? "No checks match these filters." : "No checks yet.";
@@ -91,11 +91,11 @@ function Line({ check, scale, isOpen, toggle }: LineProps): JSX.Element {
       <tr>
         <td><button type="button" class="link" aria-expanded={isOpen} onClick={toggle}>{day !== clock(check.started_at) && `${day}, `}<Time at={check.started_at} now={now()} exact /></button></td>
         <td>{check.region}</td>
-        <td class="answered"><Glyph state={state} label /> {[check.status, reason(check.reason)].filter(Boolean).join(", ") || "OK"}</td>
+        <td class="answered"><Glyph state={state} label /> {[check.status, reasonLabel(check.reason)].filter(Boolean).join(", ") || "OK"}</td>
         <td class="wide"><PhaseBar phases={check.phases} scale={scale} /></td>
         <td class="number">{millis(total(check.phases))}</td>
       </tr>
-      {isOpen && <tr><td class="told" colSpan={5}><CheckFacts check={check} /></td></tr>}
+      {isOpen && <tr><td class="told" colSpan={5}><CheckDetails check={check} /></td></tr>}
     </>
   );
 }

@@ -1,27 +1,33 @@
-// Asks before an action that cannot be undone.
+// A confirmation dialog for actions that can't be undone.
 import { render } from "preact";
 import { Dialog } from "./dialog";
 
-interface Choice {
-  /** The button that agrees. It names the action: "Delete", not "OK". */
-  confirm: string;
+interface ConfirmOptions {
+  /** The confirm button's label. Use a verb such as "Delete" rather than "OK". */
+  confirmLabel: string;
   danger?: boolean;
 }
 
-/** Whether the person agrees. The text up to the question mark is the title, and the rest says what follows. */
-export function ask(question: string, { confirm, danger }: Choice): Promise<boolean> {
+/** Resolves to true if the user confirms. The text up to the question mark becomes the title. */
+export function confirmAction(
+  question: string,
+  { confirmLabel, danger }: ConfirmOptions,
+): Promise<boolean> {
   const [, title = question, consequence = ""] =
     /^((?:[^"?]|"[^"]*")*\?)\s+(.*)$/s.exec(question) ?? [];
-  const host = document.body.appendChild(document.createElement("div"));
+  const container = document.body.appendChild(document.createElement("div"));
+
   return new Promise((resolve) => {
-    const answer = (agrees: boolean) => (): void => {
-      // A question about a page that was left with "Back" has no subject.
+    const closeWith = (isConfirmed: boolean) => (): void => {
       window.removeEventListener("popstate", cancel);
-      render(null, host);
-      host.remove();
-      resolve(agrees);
+      render(null, container);
+      container.remove();
+      resolve(isConfirmed);
     };
-    const cancel = answer(false);
+
+    const cancel = closeWith(false);
+
+    // Cancel the dialog if the user navigates back.
     window.addEventListener("popstate", cancel);
     render(
       <Dialog alert title={title} close={cancel}>
@@ -33,13 +39,13 @@ export function ask(question: string, { confirm, danger }: Choice): Promise<bool
           <button
             type="button"
             class={danger ? "button danger" : "button main"}
-            onClick={answer(true)}
+            onClick={closeWith(true)}
           >
-            {confirm}
+            {confirmLabel}
           </button>
         </div>
       </Dialog>,
-      host,
+      container,
     );
   });
 }

@@ -1,20 +1,22 @@
-// Text to paste into a shell or a file, with a button that copies it.
+// A command or configuration snippet with a copy button.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { copy } from "../clipboard";
+import { copyToClipboard } from "../clipboard";
 import { Action } from "./form";
 
-export function Command({ text }: { text: string }): JSX.Element {
-  const [copied, setCopied] = useState("");
-  const take = async (): Promise<void> => {
-    await copy(text);
-    setCopied(text);
+export function CopyableCommand({ text }: { text: string }): JSX.Element {
+  const [copiedText, setCopiedText] = useState("");
+
+  const handleCopy = async (): Promise<void> => {
+    await copyToClipboard(text);
+    setCopiedText(text);
   };
+
   return (
     <div class="command">
       <pre>{text}</pre>
-      <Action class="button small" act={take}>
-        {copied === text ? "Copied" : "Copy"}
+      <Action class="button small" act={handleCopy}>
+        {copiedText === text ? "Copied" : "Copy"}
       </Action>
     </div>
   );

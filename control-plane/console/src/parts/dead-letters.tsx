@@ -5,7 +5,7 @@ import { answer, api, byId } from "../api/client";
 import { useAll, useLoad } from "../api/load";
 import { mayEdit } from "../api/me";
 import type { DeadLetter } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { href } from "../routes";
 import { type Team, channelTeam } from "../auth/teams";
 import { plural } from "../time";
@@ -37,7 +37,7 @@ export function DeadLetters(): JSX.Element | null {
             <Glyph state="down" label />
             <span class="grow">
               <a href={href(`/incidents/${letter.incident_id}`)}>{letter.summary}</a> <small>to {letter.channel} {letter.recipient}</small>
-              <span class="rule">{sentence(letter.last_error)}</span>
+              <span class="rule">{formatError(letter.last_error)}</span>
             </span>
             <Action needs="editor" team={teamOf(letter)} class="button small" act={act(letter, "replay")}>Resend</Action>
             <Action needs="editor" team={teamOf(letter)} class="button small" act={act(letter, "discard")}>Discard</Action>

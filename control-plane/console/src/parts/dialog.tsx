@@ -8,9 +8,9 @@ interface DialogProps {
   title: string;
   /** Called for Esc and for the close button. The caller then stops rendering the dialog. */
   close: () => void;
-  /** For a form with two columns. */
+  /** Widens the dialog to fit a two-column form. */
   wide?: boolean;
-  /** A question that needs an answer. It has no close button. */
+  /** Renders an `alertdialog`, which has no close button. */
   alert?: boolean;
   children: ComponentChildren;
 }
@@ -18,16 +18,18 @@ interface DialogProps {
 export function Dialog({ title, close, wide, alert, children }: DialogProps): JSX.Element {
   const id = useId();
   const dialog = useRef<HTMLDialogElement>(null);
+
   useLayoutEffect(() => {
     const element = dialog.current;
     element?.showModal();
     // Closing returns the focus to the button that opened the dialog.
     return () => element?.close();
   }, []);
+
   return (
-    // The page's own keys, such as "e" for edit, do nothing behind a dialog.
-    // The close event comes in a later task, perhaps after the next key. So Esc acts at the cancel event,
-    // and a dialog that is gone must not close its successor.
+    // Key presses don't propagate, which disables page shortcuts while the dialog is open. Esc is
+    // handled in `onCancel` because the `close` event is asynchronous. For the same reason,
+    // `onClose` ignores unmounted dialogs, which could otherwise close the next dialog.
     <dialog
       ref={dialog}
       class={wide ? "dialog broad" : "dialog"}

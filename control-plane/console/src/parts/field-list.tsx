@@ -1,38 +1,39 @@
-// A list of like groups of fields, to which one can add.
+// A repeatable group of form fields, with buttons to add and remove items.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 
-interface RepeatedProps<T> {
-  /** Names a group, with its number. */
-  noun: string;
-  add: string;
-  blank: T;
+interface FieldListProps<T> {
+  /** Used in numbered labels, such as "Step 2". */
+  itemLabel: string;
+  addLabel: string;
+  emptyItem: T;
   value: T[];
   change: (value: T[]) => void;
-  children: (item: T, change: (part: Partial<T>) => void, index: number) => ComponentChildren;
+  children: (item: T, change: (changes: Partial<T>) => void, index: number) => ComponentChildren;
 }
 
-export function Repeated<T>({
-  noun,
-  add,
-  blank,
+export function FieldList<T>({
+  itemLabel,
+  addLabel,
+  emptyItem,
   value,
   change,
   children,
-}: RepeatedProps<T>): JSX.Element {
-  // A removal renews the keys, so that half-typed text does not move to the next group.
-  const [removals, setRemovals] = useState(0);
-  const groups = value.map((item, index) => ({ item, index, title: `${noun} ${index + 1}` }));
+}: FieldListProps<T>): JSX.Element {
+  // Changing the keys after a removal stops unsaved input from shifting to the next item.
+  const [removalCount, setRemovalCount] = useState(0);
+  const groups = value.map((item, index) => ({ item, index, title: `${itemLabel} ${index + 1}` }));
+
   return (
     <>
       {groups.map(({ item, index, title }) => (
-        <fieldset key={`${title} ${removals}`} class="repeated" aria-label={title}>
-          {children(item, (part) => change(value.with(index, { ...item, ...part })), index)}
+        <fieldset key={`${title} ${removalCount}`} class="repeated" aria-label={title}>
+          {children(item, (changes) => change(value.with(index, { ...item, ...changes })), index)}
           <button
             type="button"
             class="button small"
             onClick={() => {
-              setRemovals(removals + 1);
+              setRemovalCount(removalCount + 1);
               change(value.toSpliced(index, 1));
             }}
           >
@@ -40,8 +41,8 @@ export function Repeated<T>({
           </button>
         </fieldset>
       ))}
-      <button type="button" class="button small" onClick={() => change([...value, blank])}>
-        {add}
+      <button type="button" class="button small" onClick={() => change([...value, emptyItem])}>
+        {addLabel}
       </button>
     </>
   );

@@ -11,7 +11,7 @@ export const finding = signal(false);
 
 export const isFindKey = (event: KeyboardEvent): boolean => (event.ctrlKey || event.metaKey) && event.key.toLowerCase() === "k";
 
-const Results = lazy(async () => (await import("../search/results")).Results);
+const Results = lazy(async () => (await import("../search/results")).SearchResults);
 
 const close = (): void => {
   finding.value = false;
@@ -38,7 +38,7 @@ function Search(): JSX.Element {
     <div class="find">
       <input ref={setInput} aria-label="Search" placeholder="Search monitors, settings and the manual" autocomplete="off" autocapitalize="off" spellcheck={false} enterkeyhint="go"
         onKeyDown={press} onInput={(event) => setTyped({ text: event.currentTarget.value, isEntered: false })} />
-      {input && <Results input={input} text={text.trim()} isEntered={isEntered} open={open} />}
+      {input && <Results input={input} text={text.trim()} isSubmitted={isEntered} onNavigate={open} />}
     </div>
   );
 }

@@ -2,12 +2,12 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Refused } from "../api/client";
-import { may, mayEdit } from "../api/me";
+import { hasRole, mayEdit } from "../api/me";
 import type { Role } from "../api/types";
-import { problemSentence, ruleSentence, sentence } from "../errors";
+import { formatProblem, formatFieldError, formatError } from "../errors";
 import type { Team } from "../auth/teams";
-import { ask } from "./confirm-dialog";
-import { reveal, useReveal } from "./scroll-to-error";
+import { confirmAction } from "./confirm-dialog";
+import { scrollToFirstError, useScrollToError } from "./scroll-to-error";
 
 const CHANGED_MEANWHILE = "Someone else changed this while you were editing. Cancel and reopen the form to load the latest version.";
 
@@ -15,7 +15,7 @@ const CHANGED_MEANWHILE = "Someone else changed this while you were editing. Can
 export type Problems = Record<string, string>;
 
 export function problemsOf(error: unknown): Problems {
-  if (!(error instanceof Refused) || error.fields.length === 0) return { "": sentence(error) };
+  if (!(error instanceof Refused) || error.fields.length === 0) return { "": formatError(error) };
   return Object.fromEntries(error.fields.map(({ field, rule }) => [field, rule]));
 }
 
@@ -44,13 +44,13 @@ export const Hint = ({ text, example }: { text?: string; example?: string }): JS
 export function Field({ label, name, problems = {}, also = [], hint, example, unit, children }: FieldProps): JSX.Element {
   const broken = ruleOf(problems, [name, ...also]);
   return (
-    <label ref={useReveal<HTMLLabelElement>(broken)} class={broken ? "field refused" : "field"} data-field={name} data-example={example || undefined}>
+    <label ref={useScrollToError<HTMLLabelElement>(broken)} class={broken ? "field refused" : "field"} data-field={name} data-example={example || undefined}>
       <span class="label">{label}</span>
       <span class="control">
         {children}
         {unit && <span class="unit">{unit}</span>}
       </span>
-      {broken !== undefined && <span class="rule" role="alert">{ruleSentence(label, broken)}</span>}
+      {broken !== undefined && <span class="rule" role="alert">{formatFieldError(label, broken)}</span>}
       {broken === undefined && <Hint text={hint} example={example} />}
     </label>
   );
@@ -59,8 +59,8 @@ export function Field({ label, name, problems = {}, also = [], hint, example, un
 /** What no field shows. */
 export function Rest({ problems, shown }: { problems: Problems; shown: string[] }): JSX.Element | null {
   const rest = Object.entries(problems).filter(([field]) => !shown.some((own) => own !== "" && isWithin(field, own)));
-  const text = rest.map(([field, rule]) => problemSentence({ field, rule })).join(" ");
-  const element = useReveal<HTMLParagraphElement>(text);
+  const text = rest.map(([field, rule]) => formatProblem({ field, rule })).join(" ");
+  const element = useScrollToError<HTMLParagraphElement>(text);
   return text ? <p ref={element} class="refusal" role="alert">{text}</p> : null;
 }
 
@@ -126,21 +126,21 @@ export function Action({ act, children, class: kind, sure, harmless, disabled, b
     if (error) button.current?.nextElementSibling?.scrollIntoView({ block: "nearest" });
   }, [error]);
   const press = async (): Promise<void> => {
-    if (type === "submit" && button.current?.form?.checkValidity() === false) return reveal(button.current);
-    if (sure && !(await ask(sure, { confirm: button.current?.textContent?.trim() || "Continue", danger: !harmless }))) return;
+    if (type === "submit" && button.current?.form?.checkValidity() === false) return scrollToFirstError(button.current);
+    if (sure && !(await confirmAction(sure, { confirmLabel: button.current?.textContent?.trim() || "Continue", danger: !harmless }))) return;
     setBusy(true);
     setError("");
     try {
       await act();
     } catch (refused) {
-      setError(sentence(refused));
+      setError(formatError(refused));
     } finally {
       setBusy(false);
       // Also when the same error comes a second time.
-      if (type === "submit") requestAnimationFrame(() => reveal(button.current));
+      if (type === "submit") requestAnimationFrame(() => scrollToFirstError(button.current));
     }
   };
-  if (needs && !may(needs) && !(team && mayEdit(team))) return null;
+  if (needs && !hasRole(needs) && !(team && mayEdit(team))) return null;
   return (
     <span class="action">
       <button ref={button} type={type} class={kind ?? "button"} disabled={busy || disabled} aria-busy={busy} data-key={by} onClick={press}>

@@ -1,17 +1,22 @@
-// Whole fields for one text, one choice, or several choices.
+// Labelled form fields: text inputs, selects and checkboxes.
 import type { JSX } from "preact";
 import { useId } from "preact/hooks";
 import { Field } from "./form";
-import type { PickerProps } from "./picker";
+import type { FieldProps } from "./picker";
 
 export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-type TextProps = PickerProps<string> & { example?: string };
+type TextProps = FieldProps<string> & { example?: string };
 
-export const TextField = ({ value, change, empty, ...field }: TextProps): JSX.Element => (
-  <Field {...field}>
+export const TextField = ({
+  value,
+  change,
+  placeholder,
+  ...fieldProps
+}: TextProps): JSX.Element => (
+  <Field {...fieldProps}>
     <input
-      placeholder={empty}
+      placeholder={placeholder}
       spellcheck={false}
       value={value}
       onInput={(event) => change(event.currentTarget.value)}
@@ -19,17 +24,17 @@ export const TextField = ({ value, change, empty, ...field }: TextProps): JSX.El
   </Field>
 );
 
-export const LinesField = ({
+export const TextAreaField = ({
   value,
   change,
-  empty,
+  placeholder,
   rows = 2,
-  ...field
+  ...fieldProps
 }: TextProps & { rows?: number }): JSX.Element => (
-  <Field {...field}>
+  <Field {...fieldProps}>
     <textarea
       rows={rows}
-      placeholder={empty}
+      placeholder={placeholder}
       spellcheck={false}
       autocapitalize="off"
       value={value}
@@ -38,8 +43,8 @@ export const LinesField = ({
   </Field>
 );
 
-export const TimeField = ({ value, change, ...field }: PickerProps<string>): JSX.Element => (
-  <Field {...field}>
+export const TimeField = ({ value, change, ...fieldProps }: FieldProps<string>): JSX.Element => (
+  <Field {...fieldProps}>
     <input
       type="datetime-local"
       value={value}
@@ -48,15 +53,20 @@ export const TimeField = ({ value, change, ...field }: PickerProps<string>): JSX
   </Field>
 );
 
-export function ZoneField({ value, change, empty, ...field }: TextProps): JSX.Element {
+export function TimeZoneField({
+  value,
+  change,
+  placeholder,
+  ...fieldProps
+}: TextProps): JSX.Element {
   const id = useId();
   return (
     <div>
-      <Field example={value ? undefined : "Europe/Berlin"} {...field}>
+      <Field example={value ? undefined : "Europe/Berlin"} {...fieldProps}>
         <input
           type="text"
           list={id}
-          placeholder={empty}
+          placeholder={placeholder}
           spellcheck={false}
           value={value}
           onInput={(event) => change(event.currentTarget.value)}
@@ -71,57 +81,61 @@ export function ZoneField({ value, change, empty, ...field }: TextProps): JSX.El
   );
 }
 
-interface Choices<T extends string> {
+interface ChoiceProps<T extends string> {
   options: readonly T[];
-  /** An option without words shows itself. */
-  words?: Partial<Record<NoInfer<T>, string>>;
+  /** An option without a label is displayed as is. */
+  optionLabels?: Partial<Record<NoInfer<T>, string>>;
 }
 
 export const SelectField = <T extends string>({
   value,
   change,
   options,
-  words,
-  ...field
-}: PickerProps<NoInfer<T>> & Choices<T>): JSX.Element => (
-  <Field {...field}>
+  optionLabels,
+  ...fieldProps
+}: FieldProps<NoInfer<T>> & ChoiceProps<T>): JSX.Element => (
+  <Field {...fieldProps}>
     <select value={value} onChange={(event) => change(event.currentTarget.value as T)}>
       {options.map((option) => (
         <option key={option} value={option}>
-          {words?.[option] ?? option}
+          {optionLabels?.[option] ?? option}
         </option>
       ))}
     </select>
   </Field>
 );
 
-export const CheckField = ({
+export const CheckboxField = ({
   label,
   value,
   change,
-}: Pick<PickerProps<boolean>, "label" | "value" | "change">): JSX.Element => (
+}: Pick<FieldProps<boolean>, "label" | "value" | "change">): JSX.Element => (
   <label class="check-field">
     <input type="checkbox" checked={value} onChange={() => change(!value)} /> {label}
   </label>
 );
 
-export const CheckGroup = <T extends string>({
+export const CheckboxGroup = <T extends string>({
   label,
   hint,
   value,
   change,
   options,
-  words,
-}: Omit<PickerProps<T[]>, "name" | "problems"> & Choices<T>): JSX.Element => (
+  optionLabels,
+}: Omit<FieldProps<T[]>, "name" | "problems"> & ChoiceProps<T>): JSX.Element => (
   <fieldset class="check-group">
     <legend>{label}</legend>
     {options.map((option) => (
-      <CheckField
+      <CheckboxField
         key={option}
-        label={words?.[option] ?? option}
+        label={optionLabels?.[option] ?? option}
         value={value.includes(option)}
-        change={(isOn) =>
-          change(options.filter((one) => (one === option ? isOn : value.includes(one))))
+        change={(isChecked) =>
+          change(
+            options.filter((candidate) =>
+              candidate === option ? isChecked : value.includes(candidate),
+            ),
+          )
         }
       />
     ))}

@@ -4,9 +4,9 @@ import { api, byId } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Monitor } from "../api/types";
 import { full } from "../time";
-import { Command } from "./copyable-command";
+import { CopyableCommand } from "./copyable-command";
 import { Action } from "./form";
-import { JobReports } from "../monitors/heartbeat-pings";
+import { PingList } from "../monitors/heartbeat-pings";
 import { Card, Nothing } from "./page";
 
 /** The five fields of a crontab for an interval, as far as there are such. */
@@ -35,7 +35,7 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
       {data?.url && (
         <Card title="Ping URL">
           <p>Add this line to your crontab, replacing <code>your-command</code>:</p>
-          <Command text={line} />
+          <CopyableCommand text={line} />
           <p>
             Keep this URL private: anyone who has it can send pings.{" "}
             <Action class="button small" sure={`Generate a new ping URL for ${monitor.name}? The current URL will stop working immediately.`} act={renew}>Regenerate URL</Action>
@@ -44,7 +44,7 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
       )}
       <Card title="Pings" aside={data && <span>Next ping due {full(data.due_at)}</span>}>
         {missing && <p>{missing[0]?.toUpperCase()}{missing.slice(1)}.</p>}
-        {data && data.reports.length > 0 ? <JobReports reports={data.reports} /> : <Nothing error={error} loaded={isCurrent}>No pings received yet.</Nothing>}
+        {data && data.reports.length > 0 ? <PingList pings={data.reports} /> : <Nothing error={error} loaded={isCurrent}>No pings received yet.</Nothing>}
       </Card>
     </>
   );

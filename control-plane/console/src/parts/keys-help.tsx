@@ -1,7 +1,7 @@
 // Which keys there are.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { PLACES } from "../page-shortcuts";
+import { PAGE_SHORTCUTS } from "../page-shortcuts";
 import { Dialog } from "./dialog";
 import "./keys-help.css";
 
@@ -32,7 +32,7 @@ export function KeysHelp(): JSX.Element | null {
     <Dialog title="Keyboard shortcuts" wide close={() => { helping.value = false; }}>
       <div class="shortcuts">
         <Keys keys={KEYS} />
-        <Keys keys={PLACES.map(([key, name]) => [`g ${key}`, `Go to ${name}`])} />
+        <Keys keys={PAGE_SHORTCUTS.map(([key, name]) => [`g ${key}`, `Go to ${name}`])} />
       </div>
     </Dialog>
   );

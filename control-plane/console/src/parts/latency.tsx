@@ -4,16 +4,16 @@ import { useState } from "preact/hooks";
 import { now } from "../api/client";
 import { useComparison, useSeries } from "../api/time-series";
 import type { RegionFigures, RegionSeries } from "../api/types";
-import { QUANTILES, type Quantile, mostUnusual } from "../regions/grading";
-import { type Range, around, periodOf } from "../charts/time-range";
+import { QUANTILES, type Quantile, mostAnomalousRegion } from "../regions/grading";
+import { type TimeRange, periodAround, toPeriod } from "../charts/time-range";
 import { narrow, query } from "../routes";
 import { exactMillis, fullWithSeconds, milliseconds } from "../time";
 import { Tabs } from "./form";
 import { PhasesChart, RegionsChart } from "../charts/latency-charts";
 import { Card, Nothing } from "./page";
-import { RangePicker, showRange } from "../charts/range-picker";
+import { RangePicker, setTimeRange } from "../charts/range-picker";
 import { RegionTable } from "../regions/region-table";
-import { Slowdowns } from "../monitors/slowdowns";
+import { SlowdownList } from "../monitors/slowdowns";
 
 const MOST_POINTS = 360;
 const QUANTILE_TABS = QUANTILES.map((word) => [word, word] as const);
@@ -22,37 +22,37 @@ interface LatencyProps {
   id: string;
   /** The monitor's interval. Shorter steps would be empty. */
   interval: string;
-  range: Range;
+  range: TimeRange;
 }
 
 export function Latency({ id, interval, range }: LatencyProps): JSX.Element {
   const quantile = QUANTILES.find((word) => word === query.value.get("quantile")) ?? "p50";
-  const { from, to } = periodOf(range, now());
+  const { from, to } = toPeriod(range, now());
   const points = Math.max(1, Math.min(MOST_POINTS, Math.floor((to - from) / milliseconds(interval))));
   const series = useSeries(range, id, points);
   const comparison = useComparison(range, { monitor: id });
   const figures = comparison.data?.items[0]?.regions ?? [];
-  const chosen = figures.find(({ region }) => region === query.value.get("focus")) ?? mostUnusual(figures);
+  const chosen = figures.find(({ region }) => region === query.value.get("focus")) ?? mostAnomalousRegion(figures);
   const checked = figures.some((one) => one.checks > 0) ? series.data : undefined;
   return (
-    <div aria-busy={series.isBusy || comparison.isBusy}>
+    <div aria-busy={series.isLoading || comparison.isLoading}>
       <Card title="Response time by region" aside={<><Tabs label="Percentile" value={quantile} options={QUANTILE_TABS} choose={(word) => narrow({ quantile: word })} /><RangePicker range={range} /></>}>
         {checked && chosen ? (
           <>
-            <RegionsChart series={checked} figures={figures} chosen={chosen} quantile={quantile} />
+            <RegionsChart series={checked} regionStats={figures} selected={chosen} quantile={quantile} />
             <p class="hint">
               Drag over a chart to zoom in. <span class="wide">Or select a range with Shift and the arrow keys and press Enter, or zoom with + and -. </span>
-              <button type="button" class="link" onClick={() => showRange(around((from + to) / 2, (to - from) * 2, now()))}>Zoom out</button>
+              <button type="button" class="link" onClick={() => setTimeRange(periodAround((from + to) / 2, (to - from) * 2, now()))}>Zoom out</button>
             </p>
-            <Slowdowns figures={figures} />
+            <SlowdownList regionStats={figures} />
             <Numbers regions={checked.regions} quantile={quantile} />
           </>
         ) : <Nothing error={series.error || comparison.error} loaded={series.isCurrent && comparison.isCurrent}>No checks in this period.</Nothing>}
       </Card>
-      {figures.length > 0 && <Card title="Region summary"><RegionTable figures={figures} series={series.data?.regions ?? []} /></Card>}
+      {figures.length > 0 && <Card title="Region summary"><RegionTable stats={figures} series={series.data?.regions ?? []} /></Card>}
       {checked && chosen && (
         <Card title={`Timing breakdown in ${chosen.region}`} aside={<RegionChoice figures={figures} chosen={chosen.region} />}>
-          <PhasesChart series={checked} chosen={chosen} />
+          <PhasesChart series={checked} selected={chosen} />
         </Card>
       )}
     </div>

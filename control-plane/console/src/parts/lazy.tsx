@@ -1,10 +1,10 @@
-// Components whose script is loaded when they are first shown.
+// Lazy loading for code-split components.
 import { signal } from "@preact/signals";
 import type { ComponentType, JSX } from "preact";
 import { useEffect } from "preact/hooks";
 
-/** An upgrade removes the scripts that an open tab knows. */
-export const NotLoaded = (): JSX.Element => (
+/** Loading a chunk can fail after an upgrade, because an open tab still refers to the old files. */
+export const ChunkLoadError = (): JSX.Element => (
   <p class="nothing refused" role="alert">
     This section could not be loaded. The control plane may have been upgraded.{" "}
     <button type="button" class="button" onClick={() => location.reload()}>
@@ -18,6 +18,7 @@ export function lazy<Props extends object>(
 ): (props: Props) => JSX.Element | null {
   const loaded = signal<ComponentType<Props> | null>(null);
   const failed = signal(false);
+
   return function Lazy(props) {
     useEffect(() => {
       load().then(
@@ -29,8 +30,9 @@ export function lazy<Props extends object>(
         },
       );
     }, []);
+
     const Component = loaded.value;
     if (Component) return <Component {...props} />;
-    return failed.value ? <NotLoaded /> : null;
+    return failed.value ? <ChunkLoadError /> : null;
   };
 }

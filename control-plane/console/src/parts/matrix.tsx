@@ -1,15 +1,15 @@
 // Monitors by regions. Only the rows in sight are in the document.
 import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { newestChecks, statesOf, wantChecks } from "../api/checks";
+import { latestChecks, statusKey, loadLatestChecks } from "../api/checks";
 import { histories, wantHistory } from "../api/history";
 import { mayCreate, mayEdit, me } from "../api/me";
 import type { BoardItem } from "../api/types";
-import { MOST_BY_UPTIME, type Sorting, nextSorting } from "../dashboard/sorting";
+import { MAX_MONITORS_FOR_UPTIME_SORT, type SortOrder, nextSortParam } from "../dashboard/sorting";
 import { href, narrow } from "../routes";
 import type { Line, Slow } from "./arrange";
 import { choose, chosen } from "./bulk";
-import { CauseRow, GroupRow, type Layout, Row, lasted } from "../dashboard/monitor-row";
+import { CauseRow, GroupRow, type RowLayout, MonitorRow, describeStatus } from "../dashboard/monitor-row";
 import { useNarrow, useRows } from "./rows";
 import "./matrix.css";
 
@@ -25,7 +25,7 @@ interface MatrixProps {
   slow: Map<string, Slow>;
   /** Folds a group, or opens it. */
   fold: (group: string) => void;
-  sorting: Sorting;
+  sorting: SortOrder;
   sortsByUptime: boolean;
 }
 
@@ -35,7 +35,7 @@ export function Matrix({ lines, regions, slow, fold, sorting, sortsByUptime }: M
   // A failing region must not be scrolled out of sight. Without room for all, each row names those that are not well.
   const isStacked = isNarrow || width < WIDTH.least;
   const hasColumns = !isStacked && width >= WIDTH.brief + regions.length * WIDTH.region;
-  const layout: Layout = isStacked ? "phone" : width >= WIDTH.whole + (hasColumns ? regions.length * WIDTH.region : WIDTH.line) ? "whole" : "brief";
+  const layout: RowLayout = isStacked ? "phone" : width >= WIDTH.whole + (hasColumns ? regions.length * WIDTH.region : WIDTH.line) ? "whole" : "brief";
   const mayChoose = !isNarrow && mayCreate();
   const height = isStacked ? HEIGHT.phone : HEIGHT.row;
   const { list, first, last } = useRows(lines.length, height);
@@ -53,18 +53,18 @@ export function Matrix({ lines, regions, slow, fold, sorting, sortsByUptime }: M
           : <span role="columnheader" class="regions"><a href={href("/regions")}>Compare {regions.length} regions</a></span>}
         {layout === "whole" && <span role="columnheader" class="day">Latency, 24h</span>}
         {sortsByUptime ? <Column class="past" column="uptime" label={layout === "whole" ? "Uptime, 90 days" : "Uptime"} sorting={sorting} />
-          : <span role="columnheader" class="past" title={`Filter the list to ${MOST_BY_UPTIME.toLocaleString()} monitors to sort by uptime`}>Uptime, 90 days</span>}
+          : <span role="columnheader" class="past" title={`Filter the list to ${MAX_MONITORS_FOR_UPTIME_SORT.toLocaleString()} monitors to sort by uptime`}>Uptime, 90 days</span>}
       </div>
       <div ref={list} role="rowgroup" style={{ height: `${lines.length * height}px` }}>
         <div style={{ transform: `translateY(${first * height}px)` }}>
           {seen.map((line, place) => ("group" in line ? (
-            <GroupRow key={`group ${line.group}`} head={line} place={first + place + 2} fold={fold} />
+            <GroupRow key={`group ${line.group}`} header={line} rowIndex={first + place + 2} onToggle={fold} />
           ) : "cause" in line ? (
-            <CauseRow key={line.cause.id} line={line} place={first + place + 2} toggle={fold} />
+            <CauseRow key={line.cause.id} group={line} rowIndex={first + place + 2} onToggle={fold} />
           ) : (
-            <Row key={line.id} item={line} loaded={histories.value.get(line.id)} checks={newestChecks.value.get(line.id)} place={first + place + 2} layout={layout} hasColumns={hasColumns}
-              lasted={lasted(line)} regions={regions}
-              slow={slow.get(line.id)?.regions.join() ?? ""} slowSince={slow.get(line.id)?.since ?? Infinity} isChosen={chosen.value.has(line.id)} pick={mayChoose && mayEdit(line.labels.team) ? pick : null} />
+            <MonitorRow key={line.id} item={line} cachedHistory={histories.value.get(line.id)} checks={latestChecks.value.get(line.id)} rowIndex={first + place + 2} layout={layout} hasColumns={hasColumns}
+              statusText={describeStatus(line)} regions={regions}
+              slowRegions={slow.get(line.id)?.regions.join() ?? ""} slowSince={slow.get(line.id)?.since ?? Infinity} isSelected={chosen.value.has(line.id)} onSelect={mayChoose && mayEdit(line.labels.team) ? pick : null} />
           )))}
         </div>
       </div>
@@ -76,9 +76,9 @@ export function Matrix({ lines, regions, slow, fold, sorting, sortsByUptime }: M
 function usePast(inSight: BoardItem[]): void {
   const monitors = useRef(inSight);
   monitors.current = inSight;
-  const states = inSight.map((item) => `${item.id} ${item.since} ${statesOf(item)}`).join();
+  const states = inSight.map((item) => `${item.id} ${item.since} ${statusKey(item)}`).join();
   useEffect(() => {
-    const load = (): void => void Promise.all([wantChecks(monitors.current), wantHistory(monitors.current)]);
+    const load = (): void => void Promise.all([loadLatestChecks(monitors.current), wantHistory(monitors.current)]);
     // Nobody reads what flies past.
     const soon = window.setTimeout(load, 150);
     const again = window.setInterval(() => document.hidden || load(), AGAIN_MS);
@@ -105,14 +105,14 @@ interface ColumnProps {
   class: string;
   column: string;
   label: string;
-  sorting: Sorting;
+  sorting: SortOrder;
   children?: ComponentChildren;
 }
 
 const Column = ({ class: look, column, label, sorting, children }: ColumnProps): JSX.Element => (
   <span role="columnheader" class={look} aria-sort={sorting.column !== column ? undefined : sorting.isDescending ? "descending" : "ascending"}>
     {children}
-    <button type="button" onClick={() => narrow({ sort: nextSorting(sorting, column) })}>{label}</button>
+    <button type="button" onClick={() => narrow({ sort: nextSortParam(sorting, column) })}>{label}</button>
   </span>
 );
 

@@ -1,10 +1,10 @@
-// The monitors of an objective, a report or a correction.
+// Selects the monitors for an SLO, a report or a correction.
 import type { JSX } from "preact";
-import { labelTexts } from "./picker-input";
+import { formatLabels } from "./picker-input";
 import type { Problems } from "./form";
-import { LabelPicker, Matches, MonitorPicker } from "./resource-pickers";
+import { LabelPicker, MatchingMonitors, MonitorPicker } from "./resource-pickers";
 
-export interface Selection {
+export interface MonitorSelection {
   monitors: string[];
   labels: Record<string, string>;
 }
@@ -15,27 +15,27 @@ export interface FieldsProps<T> {
   problems: Problems;
 }
 
-export const selectionText = ({ monitors, labels }: Selection): string =>
-  [monitors.join(", ") || "all monitors", labelTexts(labels).join(", ")]
+export const describeSelection = ({ monitors, labels }: MonitorSelection): string =>
+  [monitors.join(", ") || "all monitors", formatLabels(labels).join(", ")]
     .filter(Boolean)
     .join(" with ");
 
-/** It takes any name, because a deleted monitor has a past too. */
+/** Accepts unknown names, because deleted monitors still have history. */
 export const SelectionFields = ({
   value: { monitors, labels },
   change,
   problems,
   required,
-}: FieldsProps<Selection> & { required?: boolean }): JSX.Element => (
+}: FieldsProps<MonitorSelection> & { required?: boolean }): JSX.Element => (
   <>
     <div class="field-row">
       <MonitorPicker
-        free
-        isOwn={required}
+        allowCustom
+        ownTeamsOnly={required}
         label="Monitors"
         name="monitors"
         problems={problems}
-        empty={required || Object.keys(labels).length > 0 ? undefined : "All monitors"}
+        placeholder={required || Object.keys(labels).length > 0 ? undefined : "All monitors"}
         value={monitors}
         change={(monitors) => change({ monitors })}
       />
@@ -48,7 +48,7 @@ export const SelectionFields = ({
       />
     </div>
     {monitors.length + Object.keys(labels).length > 0 ? (
-      <Matches monitors={monitors} labels={labels} />
+      <MatchingMonitors monitors={monitors} labels={labels} />
     ) : (
       <p class="hint matches">
         {required

@@ -1,4 +1,4 @@
-// The places of the console, and whether it is live.
+// The navigation bar and connection indicator.
 import {
   Activity,
   Bell,
@@ -17,14 +17,14 @@ import {
 import type { JSX } from "preact";
 import { useContext } from "preact/hooks";
 import { live, silentSince } from "../api/board";
-import { OpenIncidents } from "../api/incidents";
+import { OpenIncidentsContext } from "../api/incidents";
 import { incidentState } from "../incidents/summary";
 import { href, path } from "../routes";
 import { plural, showUtc, utc } from "../time";
 import { finding } from "./find";
 import { News } from "./news";
 
-const NAVIGATION = [
+const NAVIGATION_LINKS = [
   ["Monitors", "/", LayoutGrid],
   ["Incidents", "/incidents", TriangleAlert],
   ["Regions", "/regions", Globe],
@@ -37,14 +37,15 @@ const NAVIGATION = [
   ["Settings", "/settings", Gear],
 ] as const;
 
-/** Phones have room for these; Find leads to the others. */
-const PHONE: string[] = ["/", "/incidents", "/regions"];
+/** The links shown on small screens. Other pages are available through search. */
+const MOBILE_PATHS: string[] = ["/", "/incidents", "/regions"];
 
 export function Navigation(): JSX.Element {
-  const open = useContext(OpenIncidents).data?.items;
-  const count = open?.length ?? 0;
-  const here = `/${path.value.split("/")[1]?.replace(/^(monitors|start)$/, "") ?? ""}`;
-  const regions = live.value?.regions.length ?? 0;
+  const openIncidents = useContext(OpenIncidentsContext).data?.items;
+  const incidentCount = openIncidents?.length ?? 0;
+  const currentSection = `/${path.value.split("/")[1]?.replace(/^(monitors|start)$/, "") ?? ""}`;
+  const regionCount = live.value?.regions.length ?? 0;
+
   return (
     <nav class="navigation" aria-label="Pages">
       <a class="brand" href={href("/")}>
@@ -63,23 +64,23 @@ export function Navigation(): JSX.Element {
         </span>{" "}
         <kbd>Ctrl K</kbd>
       </button>
-      {NAVIGATION.map(([name, to, Icon]) => (
+      {NAVIGATION_LINKS.map(([name, to, Icon]) => (
         <a
           key={to}
-          class={PHONE.includes(to) ? "" : "wide"}
+          class={MOBILE_PATHS.includes(to) ? "" : "wide"}
           href={href(to)}
-          aria-current={here === to ? "page" : undefined}
+          aria-current={currentSection === to ? "page" : undefined}
         >
           <Icon aria-hidden="true" /> <span>{name}</span>
-          {to === "/incidents" && count > 0 && (
+          {to === "/incidents" && incidentCount > 0 && (
             <b
               class={
-                open?.some((incident) => incidentState(incident) === "down")
+                openIncidents?.some((incident) => incidentState(incident) === "down")
                   ? "count"
                   : "count warns"
               }
             >
-              {count}
+              {incidentCount}
             </b>
           )}
         </a>
@@ -87,13 +88,13 @@ export function Navigation(): JSX.Element {
       <a
         class="wide manual-link"
         href={href("/manual")}
-        aria-current={here === "/manual" ? "page" : undefined}
+        aria-current={currentSection === "/manual" ? "page" : undefined}
       >
         <BookOpen aria-hidden="true" /> <span>Manual</span>
       </a>
       <p class="life">
         {silentSince.value === null ? "Live" : "Disconnected"}{" "}
-        <small>{plural(regions, "region")}</small>
+        <small>{plural(regionCount, "region")}</small>
         <button
           type="button"
           title="Switch between UTC and local time"
@@ -102,7 +103,7 @@ export function Navigation(): JSX.Element {
           {utc.value ? "UTC" : "Local time"}
         </button>
       </p>
-      <News incidents={open} />
+      <News incidents={openIncidents} />
     </nav>
   );
 }

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import type { ExplainedDelivery, ExplainedIntent } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { span } from "../time";
 import { EVENT, type State } from "../words";
 import { Glyph } from "./glyph";
@@ -47,7 +47,7 @@ export function Notified({ deliveries, intents, began }: NotifiedProps): JSX.Ele
             </tbody>
           </table>
         </Scrolls>
-      ) : <Nothing loaded>{sentence(waiting[0]?.held ?? "no notifications sent")}</Nothing>}
+      ) : <Nothing loaded>{formatError(waiting[0]?.held ?? "no notifications sent")}</Nothing>}
       {deliveries.some(isLate) && <p class="hint">Notifications may be delayed by rate limiting: after five messages in five minutes, a recipient gets one digest per minute.</p>}
     </Card>
   );

@@ -1,27 +1,30 @@
-// Repeated groups of fields whose order visitors see.
+// A `FieldList` whose items can be reordered.
 import type { JSX } from "preact";
-import { Repeated } from "./field-list";
+import { FieldList } from "./field-list";
 
-export function Ordered<T>({ children, ...list }: Parameters<typeof Repeated<T>>[0]): JSX.Element {
-  const { noun, value, change } = list;
+export function OrderedFieldList<T>({
+  children,
+  ...listProps
+}: Parameters<typeof FieldList<T>>[0]): JSX.Element {
+  const { itemLabel, value, change } = listProps;
   return (
     <div class="ordered">
-      <Repeated {...list}>
-        {(item, changeItem, place) => (
+      <FieldList {...listProps}>
+        {(item, changeItem, index) => (
           <>
-            {children(item, changeItem, place)}
-            {place > 0 && (
+            {children(item, changeItem, index)}
+            {index > 0 && (
               <button
                 type="button"
                 class="button small move-up"
-                onClick={() => change(value.toSpliced(place, 1).toSpliced(place - 1, 0, item))}
+                onClick={() => change(value.toSpliced(index, 1).toSpliced(index - 1, 0, item))}
               >
-                Move {noun.toLowerCase()} {place + 1} up
+                Move {itemLabel.toLowerCase()} {index + 1} up
               </button>
             )}
           </>
         )}
-      </Repeated>
+      </FieldList>
     </div>
   );
 }

@@ -5,21 +5,21 @@ import { Refused, answer, api, byId } from "../api/client";
 import { defaultTeam } from "../api/me";
 import type { StatusPage } from "../api/types";
 import { BASE_PATH } from "../base";
-import { slug } from "./picker-input";
+import { slugify } from "./picker-input";
 import { Both, type Change, changes } from "./both";
 import { useDraft } from "./use-draft";
 import { Form } from "./form";
 import { TextField } from "./inputs";
 import { Card } from "./page";
-import { type Access, AccessFields } from "../status-pages/access-fields";
+import { type AccessSettings, AccessFields } from "../status-pages/access-fields";
 import { AppearanceFields } from "../status-pages/appearance-fields";
-import { COMPONENT, ComponentFields, type Content, ExtraFields } from "../status-pages/content-fields";
-import { PagePreview } from "../status-pages/preview";
+import { EMPTY_COMPONENT, ComponentFields, type ContentSettings, DisplayFields } from "../status-pages/content-fields";
+import { StatusPagePreview } from "../status-pages/preview";
 import { TeamField } from "./team-fields";
 
-type Draft = Pick<StatusPage, "name" | "title" | "team" | "logo" | "colour" | "links"> & Content & Access;
+type Draft = Pick<StatusPage, "name" | "title" | "team" | "logo" | "colour" | "links"> & ContentSettings & AccessSettings;
 
-const EMPTY: Draft = { name: "", title: "", published: true, networks: [], parts: [COMPONENT], groups: [], links: [], embed_in: [], response_times: [], maintenance: "hidden" };
+const EMPTY: Draft = { name: "", title: "", published: true, networks: [], parts: [EMPTY_COMPONENT], groups: [], links: [], embed_in: [], response_times: [], maintenance: "hidden" };
 
 function draftOf({ name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance, outage_delay }: Draft): Draft {
   return { name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance, outage_delay };
@@ -46,8 +46,8 @@ export function PageEditor({ page: opened, done }: { page?: StatusPage; done: ()
     setTheirs(undefined);
   };
   const entries = (["parts", "groups", "links", "response_times"] as const).flatMap((list) => draft[list].map((_, place) => `${list}[${place}]`));
-  const address = `${location.origin}${BASE_PATH}/status/${slug(draft.name)}`;
-  const isMoved = page && slug(draft.name) !== page.name;
+  const address = `${location.origin}${BASE_PATH}/status/${slugify(draft.name)}`;
+  const isMoved = page && slugify(draft.name) !== page.name;
   return (
     <div class="two page-editor">
       <Card title={page ? page.title : "New page"}>
@@ -60,7 +60,7 @@ export function PageEditor({ page: opened, done }: { page?: StatusPage; done: ()
               </div>
               <TeamField value={draft.team} change={(team) => change({ team })} />
               <ComponentFields value={draft} change={change} problems={problems} />
-              <ExtraFields value={draft} change={change} problems={problems} />
+              <DisplayFields value={draft} change={change} problems={problems} />
               <AppearanceFields value={draft} change={change} problems={problems} />
               <AccessFields value={draft} change={change} problems={problems} isProtected={Boolean(page?.password)} />
               {page?.source && <p class="hint">Managed as code ({page.source}). The next apply will overwrite edits made here.</p>}
@@ -71,7 +71,7 @@ export function PageEditor({ page: opened, done }: { page?: StatusPage; done: ()
           )}
         </Form>
       </Card>
-      <PagePreview page={draft} />
+      <StatusPagePreview page={draft} />
     </div>
   );
 }

@@ -2,8 +2,8 @@
 import { CircleHelp } from "lucide-preact";
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { sentence } from "../errors";
-import { helpAddress } from "../manual/help";
+import { formatError } from "../errors";
+import { helpPath } from "../manual/help";
 import { href, path, query } from "../routes";
 import "./page.css";
 
@@ -18,7 +18,7 @@ interface PageProps {
 
 /** Opens in another tab, so that a form keeps what was typed. */
 function Help(): JSX.Element | null {
-  const address = helpAddress(path.value, query.value);
+  const address = helpPath(path.value, query.value);
   return address ? <a class="help" href={href(address)} target="_blank" rel="noreferrer"><CircleHelp aria-hidden="true" /> Help</a> : null;
 }
 
@@ -73,6 +73,6 @@ export const Scrolls = ({ label, children }: { label: string; children: Componen
 /** Why a part of a page has nothing to show: not yet, not at all, or not now. */
 export const Nothing = ({ error, loaded, children }: { error?: string; loaded: boolean; children: ComponentChildren }): JSX.Element => (
   <p class={error ? "nothing refused" : loaded ? "nothing" : "nothing waits"} role={error ? "alert" : undefined}>
-    {error ? `Could not load data. ${sentence(error)}` : loaded ? children : " "}
+    {error ? `Could not load data. ${formatError(error)}` : loaded ? children : " "}
   </p>
 );

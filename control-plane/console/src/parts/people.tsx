@@ -2,16 +2,16 @@
 import { MailPlus, UserRound } from "lucide-preact";
 import { Fragment, type JSX } from "preact";
 import { useState } from "preact/hooks";
-import { mayChange } from "../auth/permissions";
+import { mayManageUser } from "../auth/permissions";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import { reloadMe } from "../api/me";
 import type { Invitation, Me, Member, Role } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { describeRole, isTeamEditor } from "../auth/teams";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
-import { PersonDetails, Standing, TeamsForm } from "../settings/user-details";
+import { UserDetails, SsoStatus, TeamsForm } from "../settings/user-details";
 import { TeamsPicker } from "./team-fields";
 import { Time } from "./time";
 import { did } from "./undo";
@@ -61,17 +61,17 @@ export function People({ me }: { me: Me }): JSX.Element {
             <Fragment key={person.id}>
               <li id={person.id} class="channel resource">
                 <span class="emblem"><UserRound aria-hidden="true" /></span>
-                <span class="grow"><b>{person.email}</b> {person.second_factor && <small>2FA enabled</small>} <Standing person={person} /> {teamsOf(person).map((team) => <span key={team} class="badge">{team}</span>)}</span>
+                <span class="grow"><b>{person.email}</b> {person.second_factor && <small>2FA enabled</small>} <SsoStatus user={person} /> {teamsOf(person).map((team) => <span key={team} class="badge">{team}</span>)}</span>
                 <small>{person.seen_at ? <>last seen <Time at={person.seen_at} now={now()} /></> : "never signed in"}</small>
-                {!mayChange(me, person) ? <span>{person.role}{person.id === me.id && " (you)"}</span> : (
+                {!mayManageUser(me, person) ? <span>{person.role}{person.id === me.id && " (you)"}</span> : (
                   <>
-                    <RoleChoice label={`Role of ${person.email}`} value={roleOf(person)} most={me.role} choose={(role) => void change(person.id, role).catch((refused) => { did(sentence(refused)); reload(); })} />
+                    <RoleChoice label={`Role of ${person.email}`} value={roleOf(person)} most={me.role} choose={(role) => void change(person.id, role).catch((refused) => { did(formatError(refused)); reload(); })} />
                     <button type="button" class="button small" aria-expanded={open === person.id} onClick={() => setOpen(open === person.id ? "" : person.id)}>Manage access</button>
                   </>
                 )}
               </li>
-              {choosingTeams === person.id && <li><div class="sunken"><TeamsForm person={{ ...person, role: "viewer" }} done={() => { setChoosingTeams(""); reload(); }} /></div></li>}
-              {open === person.id && <li><PersonDetails me={me} person={person} reload={reload} /></li>}
+              {choosingTeams === person.id && <li><div class="sunken"><TeamsForm user={{ ...person, role: "viewer" }} onDone={() => { setChoosingTeams(""); reload(); }} /></div></li>}
+              {open === person.id && <li><UserDetails me={me} user={person} reload={reload} /></li>}
             </Fragment>
           ))}
           {data.invited.map((one) => (

@@ -1,80 +1,86 @@
-// What typed text means in a picker.
+// Parses and matches the text that users type into pickers.
 
-export interface Option {
+export interface PickerOption {
   value: string;
-  /** Shown beside the value, and searched too. */
+  /** Secondary text, which is shown next to the value and is also searched. */
   note?: string;
 }
 
-/** The API reads `My Website` as `my-website`. */
-export const slug = (text: string): string =>
+/** Normalises a name as the API does: `My Website` becomes `my-website`. */
+export const slugify = (text: string): string =>
   text
     .toLowerCase()
     .split(/[\s._-]+/)
     .filter(Boolean)
     .join("-");
 
-/** The option that `text` names, in whatever case. */
-export const named = (options: readonly Option[], text: string): Option | undefined =>
+/** Finds an option by value, falling back to a case-insensitive match. */
+export const findOption = (
+  options: readonly PickerOption[],
+  text: string,
+): PickerOption | undefined =>
   options.find(({ value }) => value === text) ??
   options.find(({ value }) => value.toLowerCase() === text.toLowerCase());
 
-/** The options that contain every word of `text`. The one that it names comes first, and those found by their note last. */
-export function matching(options: readonly Option[], text: string): Option[] {
+/** Returns the options that contain every word of `text`, best match first. */
+export function filterOptions(options: readonly PickerOption[], text: string): PickerOption[] {
   const words = text.toLowerCase().split(/[\s=-]+/);
-  const exact = named(options, text);
-  const others = options.filter(
+  const exactMatch = findOption(options, text);
+  const partialMatches = options.filter(
     (option) =>
-      option !== exact &&
+      option !== exactMatch &&
       words.every((word) => `${option.value} ${option.note ?? ""}`.toLowerCase().includes(word)),
   );
-  const rank = ({ value }: Option): number =>
-    value.toLowerCase().startsWith(text.toLowerCase())
-      ? 0
-      : words.every((word) => value.toLowerCase().includes(word))
-        ? 1
-        : 2;
-  others.sort((a, b) => rank(a) - rank(b));
-  return exact ? [exact, ...others] : others;
+
+  const rank = ({ value }: PickerOption): number => {
+    if (value.toLowerCase().startsWith(text.toLowerCase())) return 0;
+    return words.every((word) => value.toLowerCase().includes(word)) ? 1 : 2;
+  };
+
+  partialMatches.sort((a, b) => rank(a) - rank(b));
+  return exactMatch ? [exactMatch, ...partialMatches] : partialMatches;
 }
 
-export const labelTexts = (labels: Record<string, string>): string[] =>
+export const formatLabels = (labels: Record<string, string>): string[] =>
   Object.entries(labels).map((pair) => pair.join(":"));
 
-/** Reads `name:value` or `name=value`. */
-export function labelPair(text: string): [string, string] {
+/** Parses `name:value` or `name=value`. */
+export function parseLabel(text: string): [string, string] {
   const [name = "", value = ""] = text.split(/[:=](.*)/s).map((word) => word.trim());
   return [name, value];
 }
 
-/** A bare word means `word:yes`, as in imported tags. */
-export const wholeLabel = (text: string): string => (/[:=]/.test(text) ? text : `${text}:yes`);
+/** Expands a label without a value to `name:yes`, as the importers do for tags. */
+export const withDefaultLabelValue = (text: string): string =>
+  /[:=]/.test(text) ? text : `${text}:yes`;
 
-/** Why `text` cannot join the labels in `chosen`. */
-export function labelProblem(text: string, chosen: string[]): string | undefined {
-  const [name, value] = labelPair(text);
-  if (!name || !value)
+/** Returns an error message if the label is malformed or its name is already selected. */
+export function validateLabel(text: string, selected: string[]): string | undefined {
+  const [name, value] = parseLabel(text);
+  if (!name || !value) {
     return `"${text}" is not a valid label. Use key:value, such as team:payments.`;
-  const other = chosen.find((label) => labelPair(label)[0] === name);
-  return other && `The label "${name}" can have only one value. Remove ${other} first.`;
+  }
+
+  const duplicate = selected.find((label) => parseLabel(label)[0] === name);
+  return duplicate && `The label "${name}" can have only one value. Remove ${duplicate} first.`;
 }
 
-/** Whether `labels` has all of `wanted`, in which `*` stands for any value. */
+/** Whether `labels` contains every label in `selector`, where `*` matches any value. */
 export const hasLabels = (
   labels: Record<string, string>,
-  wanted: Record<string, string>,
+  selector: Record<string, string>,
 ): boolean =>
-  Object.entries(wanted).every(
+  Object.entries(selector).every(
     ([name, value]) => Object.hasOwn(labels, name) && (value === "*" || labels[name] === value),
   );
 
-/** The addresses in a list, also as mail programs write it: `"Lee, Ann" <ann@example.com>; bob@example.com`. */
-export const mailAddresses = (text: string): string[] =>
+/** Parses a recipient list such as `"Lee, Ann" <ann@example.com>; bob@example.com`. */
+export const parseEmailAddresses = (text: string): string[] =>
   text
     .replace(/"[^"]*"(?=\s*<)/g, "")
     .split(/[,;\n]/)
     .flatMap((entry) => {
       const words = entry.split(/[\s<>]+/).filter(Boolean);
-      // Without brackets, every word is meant as an address, and the API refuses a wrong one.
+      // Without angle brackets, treat every word as an address and let the API validate it.
       return /<.*@.*>/.test(entry) ? words.filter((word) => word.includes("@")) : words;
     });

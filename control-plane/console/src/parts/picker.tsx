@@ -1,136 +1,167 @@
-// Chooses values from a list that narrows while you type. Text that names nothing stays, and stops its form.
+// A multi-select combobox. Invalid text stays in the input and prevents the form from submitting.
 import Combobox from "@github/combobox-nav";
 import { X } from "lucide-preact";
 import type { JSX } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Option, matching, named } from "./picker-input";
-import { ruleSentence } from "../errors";
+import { type PickerOption, filterOptions, findOption } from "./picker-input";
+import { formatFieldError } from "../errors";
 import { type Problems, ruleOf } from "./form";
-import { useReveal } from "./scroll-to-error";
+import { useScrollToError } from "./scroll-to-error";
 
-const MAX_OFFERED = 50;
+const MAX_SUGGESTIONS = 50;
 
-export interface PickerProps<T = string[]> {
+export interface FieldProps<T = string[]> {
   label: string;
   name: string;
   problems?: Problems;
   hint?: string;
-  /** What applies while it is empty, such as "Never". */
-  empty?: string;
+  /** Describes the default that applies while the field is empty, such as "Never". */
+  placeholder?: string;
   value: T;
   change: (value: T) => void;
 }
 
-interface ListProps extends PickerProps {
-  options: readonly Option[];
-  /** Also takes values that are not in the list. */
-  free?: boolean;
-  /** It makes new values, so the typed one comes first. Other pickers choose among those that exist. */
-  creates?: boolean;
+interface PickerProps extends FieldProps {
+  options: readonly PickerOption[];
+  /** Accepts values that aren't in `options`. */
+  allowCustom?: boolean;
+  /** Lists the typed text above existing options, for pickers that create new values. */
+  suggestNewFirst?: boolean;
   warning?: string;
-  /** Turns typed text into the form of a value. */
+  /** Converts the typed text into its canonical form. */
   normalise?: (text: string) => string;
-  /** Why a value cannot join the chosen ones. */
-  refuse?: (value: string, chosen: string[]) => string | undefined;
+  /** Returns an error message if the value can't be added to the selection. */
+  validate?: (value: string, selected: string[]) => string | undefined;
 }
 
-/** Adds each text that is a value. Answers the others too, and what is wrong with the first of them. */
-function take(
-  { value, options, free, normalise = String, refuse }: ListProps,
+/**
+ * Adds the valid entries to the selection. Also returns the rejected entries and the first error.
+ */
+function addValues(
+  { value, options, allowCustom, normalise = String, validate }: PickerProps,
   texts: string[],
-): { chosen: string[]; left: string[]; problem: string } {
-  const taken = { chosen: [...value], left: [] as string[], problem: "" };
-  for (const text of texts.map((one) => one.trim()).filter(Boolean)) {
-    const known = named(options, text) ?? named(options, normalise(text));
-    const next = known?.value ?? normalise(text);
-    if (taken.chosen.includes(next)) continue;
-    const problem = known || free ? refuse?.(next, taken.chosen) : `"${text}" is not in the list.`;
-    if (problem) taken.left.push(text);
-    else taken.chosen.push(next);
-    taken.problem ||= problem ?? "";
+): { selected: string[]; rejected: string[]; problem: string } {
+  const result = { selected: [...value], rejected: [] as string[], problem: "" };
+  for (const text of texts.map((entry) => entry.trim()).filter(Boolean)) {
+    const knownOption = findOption(options, text) ?? findOption(options, normalise(text));
+    const candidate = knownOption?.value ?? normalise(text);
+    if (result.selected.includes(candidate)) continue;
+
+    const problem =
+      knownOption || allowCustom
+        ? validate?.(candidate, result.selected)
+        : `"${text}" is not in the list.`;
+    if (problem) {
+      result.rejected.push(text);
+    } else {
+      result.selected.push(candidate);
+    }
+    result.problem ||= problem ?? "";
   }
-  return taken;
+
+  return result;
 }
 
-function offers(
-  { value, options, free, creates, normalise = String, refuse }: ListProps,
+function getSuggestions(
+  { value, options, allowCustom, suggestNewFirst, normalise = String, validate }: PickerProps,
   text: string,
-): Option[] {
-  const typed = normalise(text.trim());
-  // Enter on a name that is chosen already must not add a longer one.
-  const found = matching(options, typed).filter(
-    (option) => option.value === typed || !value.includes(option.value),
+): PickerOption[] {
+  const query = normalise(text.trim());
+
+  // Keep an exact match even if it is selected, so that Enter doesn't add a different option.
+  const matches = filterOptions(options, query).filter(
+    (option) => option.value === query || !value.includes(option.value),
   );
-  const isNew = free && typed !== "" && !named(options, typed) && !refuse?.(typed, []);
-  if (!isNew) return found;
-  return creates
-    ? [{ value: typed, note: "new" }, ...found]
-    : found.toSpliced(MAX_OFFERED - 1, 0, {
-        value: typed,
-        note: typed.endsWith("*") ? "any" : "no matches yet",
+  const isNew =
+    allowCustom && query !== "" && !findOption(options, query) && !validate?.(query, []);
+  if (!isNew) return matches;
+
+  return suggestNewFirst
+    ? [{ value: query, note: "new" }, ...matches]
+    : matches.toSpliced(MAX_SUGGESTIONS - 1, 0, {
+        value: query,
+        note: query.endsWith("*") ? "any" : "no matches yet",
       });
 }
 
-export function Picker(props: ListProps): JSX.Element {
-  const { label, name, problems = {}, hint, empty, warning, value, change } = props;
+export function Picker(props: PickerProps): JSX.Element {
+  const { label, name, problems = {}, hint, placeholder, warning, value, change } = props;
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLDivElement>(null);
-  const [{ text, problem, isOpen }, setTyped] = useState({ text: "", problem: "", isOpen: false });
-  const offered = isOpen ? offers(props, text) : [];
-  const refusal = ruleOf(problems, [name]);
-  const rule = problem || (refusal && ruleSentence(label, refusal));
+  const [{ text, problem, isOpen }, setInputState] = useState({
+    text: "",
+    problem: "",
+    isOpen: false,
+  });
+
+  const suggestions = isOpen ? getSuggestions(props, text) : [];
+  const serverError = ruleOf(problems, [name]);
+  const errorMessage = problem || (serverError && formatFieldError(label, serverError));
+
   useLayoutEffect(() => {
     if (!input.current || !list.current) return undefined;
-    const keys = new Combobox(input.current, list.current, {
+
+    const combobox = new Combobox(input.current, list.current, {
       tabInsertsSuggestions: false,
       firstOptionSelectionMode: text.trim() ? "active" : "none",
     });
-    if (offered.length > 0) keys.start();
-    return () => keys.destroy();
-  }, [text, offered.length]);
+    if (suggestions.length > 0) combobox.start();
+    return () => combobox.destroy();
+  }, [text, suggestions.length]);
+
   useLayoutEffect(
     () => input.current?.setCustomValidity(text.trim() && (problem || "Choose from the list.")),
     [text, problem],
   );
-  const add = (texts: string[], rest?: string): void => {
-    const { chosen, left, problem } = take(props, texts);
-    if (chosen.length > value.length) change(chosen);
-    setTyped({
-      text: (rest === undefined ? left : [...left, rest]).join(",").trimStart(),
+
+  const commitValues = (texts: string[], remainingText?: string): void => {
+    const { selected, rejected, problem } = addValues(props, texts);
+    if (selected.length > value.length) change(selected);
+
+    setInputState({
+      text: (remainingText === undefined ? rejected : [...rejected, remainingText])
+        .join(",")
+        .trimStart(),
       problem,
-      isOpen: Boolean(rest?.trim()) && !problem,
+      isOpen: Boolean(remainingText?.trim()) && !problem,
     });
   };
-  const type = (next: string): void => add(next.split(",").slice(0, -1), next.split(",").at(-1));
-  // It listens around the input, so that the list sees each key first.
-  const press = (event: KeyboardEvent): void => {
+
+  const handleInput = (newText: string): void =>
+    commitValues(newText.split(",").slice(0, -1), newText.split(",").at(-1));
+
+  // Attached to the input's parent, so that the combobox handles each key first.
+  const handleKeyDown = (event: KeyboardEvent): void => {
     if (event.target !== input.current || event.defaultPrevented || event.isComposing) return;
-    if (event.key === "Escape" || event.key === "ArrowDown")
-      setTyped({ text, problem, isOpen: event.key === "ArrowDown" });
+    if (event.key === "Escape" || event.key === "ArrowDown") {
+      setInputState({ text, problem, isOpen: event.key === "ArrowDown" });
+    }
     if (event.key === "Backspace" && text === "" && !event.repeat) change(value.slice(0, -1));
     if (event.key !== "Enter" || text === "") return;
+
     event.preventDefault();
-    add(text.split(","));
+    commitValues(text.split(","));
   };
+
   return (
     <div
-      ref={useReveal<HTMLDivElement>(refusal)}
-      class={rule ? "field picker refused" : "field picker"}
+      ref={useScrollToError<HTMLDivElement>(serverError)}
+      class={errorMessage ? "field picker refused" : "field picker"}
       data-field={name}
     >
       <label class="label" for={id}>
         {label}
       </label>
-      <div class="picked" role="none" onKeyDown={press}>
-        {value.map((one) => (
-          <span key={one} class="pick">
-            {one}
+      <div class="picked" role="none" onKeyDown={handleKeyDown}>
+        {value.map((item) => (
+          <span key={item} class="pick">
+            {item}
             <button
               type="button"
-              title={`Remove ${one}`}
+              title={`Remove ${item}`}
               onClick={() => {
-                change(value.filter((other) => other !== one));
+                change(value.filter((other) => other !== item));
                 input.current?.focus();
               }}
             >
@@ -142,15 +173,15 @@ export function Picker(props: ListProps): JSX.Element {
           ref={input}
           id={id}
           value={text}
-          placeholder={value.length === 0 ? empty : undefined}
+          placeholder={value.length === 0 ? placeholder : undefined}
           autocomplete="off"
           autocapitalize="off"
           spellcheck={false}
-          aria-invalid={Boolean(rule)}
+          aria-invalid={Boolean(errorMessage)}
           aria-describedby={`${id}-note`}
-          onInput={(event) => type(event.currentTarget.value)}
-          onClick={() => setTyped({ text, problem, isOpen: !isOpen })}
-          onBlur={() => add(text.split(","))}
+          onInput={(event) => handleInput(event.currentTarget.value)}
+          onClick={() => setInputState({ text, problem, isOpen: !isOpen })}
+          onBlur={() => commitValues(text.split(","))}
         />
         <div
           ref={list}
@@ -158,34 +189,36 @@ export function Picker(props: ListProps): JSX.Element {
           role="listbox"
           title="Suggestions"
           tabIndex={-1}
-          hidden={offered.length === 0}
+          hidden={suggestions.length === 0}
           onMouseDown={(event) => event.preventDefault()}
         >
-          {offered.slice(0, MAX_OFFERED).map((option, index) => (
+          {suggestions.slice(0, MAX_SUGGESTIONS).map((option, index) => (
             <button
               key={option.value}
               id={`${id}-${index}`}
               type="button"
               role="option"
               tabIndex={-1}
-              onClick={() => add([option.value])}
+              onClick={() => commitValues([option.value])}
             >
               {option.value} <small>{option.note}</small>
             </button>
           ))}
-          {offered.length > MAX_OFFERED && (
-            <small aria-hidden="true">{offered.length - MAX_OFFERED} more. Type to filter.</small>
+          {suggestions.length > MAX_SUGGESTIONS && (
+            <small aria-hidden="true">
+              {suggestions.length - MAX_SUGGESTIONS} more. Type to filter.
+            </small>
           )}
         </div>
       </div>
       <span id={`${id}-note`}>
-        {rule ? (
+        {errorMessage ? (
           <span class="rule" role="alert">
-            {rule}
+            {errorMessage}
           </span>
         ) : (
           <span class={warning ? "hint caution" : "hint"}>
-            {isOpen && offered.length === 0 ? "No options available." : warning || hint}
+            {isOpen && suggestions.length === 0 ? "No options available." : warning || hint}
           </span>
         )}
       </span>

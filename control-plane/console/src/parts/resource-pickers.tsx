@@ -1,4 +1,4 @@
-// Pickers of monitors, labels, channels and regions, and the monitors that a choice matches.
+// Pickers for monitors, labels, channels and regions.
 import { computed } from "@preact/signals";
 import { TriangleAlert } from "lucide-preact";
 import type { JSX } from "preact";
@@ -6,28 +6,29 @@ import { live } from "../api/board";
 import { useAll } from "../api/load";
 import { mayUse } from "../api/me";
 import {
-  type Option,
+  type PickerOption,
   hasLabels,
-  labelPair,
-  labelProblem,
-  labelTexts,
-  slug,
-  wholeLabel,
+  parseLabel,
+  validateLabel,
+  formatLabels,
+  slugify,
+  withDefaultLabelValue,
 } from "./picker-input";
 import { channelTeam } from "../auth/teams";
 import { plural } from "../time";
-import { Picker, type PickerProps } from "./picker";
+import { Picker, type FieldProps } from "./picker";
 
-const MAX_NAMED = 8;
-const RELOAD_SECONDS = 15;
+const MAX_MONITOR_NAMES = 8;
+const REFRESH_SECONDS = 15;
 
 const allMonitors = computed(() =>
   [...(live.value?.items.values() ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1)),
 );
+
 const allLabels = computed(() =>
   [
     ...Map.groupBy(
-      allMonitors.value.flatMap(({ labels }) => labelTexts(labels)),
+      allMonitors.value.flatMap(({ labels }) => formatLabels(labels)),
       String,
     ),
   ]
@@ -35,148 +36,172 @@ const allLabels = computed(() =>
     .sort((a, b) => a.value.localeCompare(b.value)),
 );
 
-const nameProblem = (name: string): string | undefined =>
+const validateName = (name: string): string | undefined =>
   /^([a-z0-9-]+|\*)$/.test(name)
     ? undefined
     : `"${name}" is not a valid name. Use only letters, digits and hyphens.`;
 
-interface NamesProps extends PickerProps {
-  noun: string;
-  /** Absent until they are loaded. Any name is taken meanwhile. */
-  options: Option[] | undefined;
-  free?: boolean;
+interface NamePickerProps extends FieldProps {
+  resourceType: string;
+  /** Undefined while loading, during which any name is accepted. */
+  options: PickerOption[] | undefined;
+  allowCustom?: boolean;
 }
 
-function NamePicker({ noun, options, free, ...props }: NamesProps): JSX.Element {
-  const missing = props.value.filter(
+function NamePicker({
+  resourceType,
+  options,
+  allowCustom,
+  ...props
+}: NamePickerProps): JSX.Element {
+  const unknownNames = props.value.filter(
     (name) => name !== "*" && options?.every(({ value }) => value !== name),
   );
   const warning =
-    missing.length > 0 ? `No ${noun} named ${missing.join(" or ")} was found.` : undefined;
+    unknownNames.length > 0
+      ? `No ${resourceType} named ${unknownNames.join(" or ")} was found.`
+      : undefined;
+
   return (
     <Picker
       {...props}
       options={options ?? []}
-      free={free || !options}
-      normalise={slug}
-      refuse={nameProblem}
+      allowCustom={allowCustom || !options}
+      normalise={slugify}
+      validate={validateName}
       warning={warning}
     />
   );
 }
 
-/** With `isOwn`, a team editor is only offered the monitors of their teams. */
+/** With `ownTeamsOnly`, a team editor is only offered their own teams' monitors. */
 export function MonitorPicker({
-  without = [],
-  isOwn,
+  exclude = [],
+  ownTeamsOnly,
   ...props
-}: PickerProps & { free?: boolean; isOwn?: boolean; without?: string[] }): JSX.Element {
-  const offered = allMonitors.value.filter(
-    ({ name, labels }) => !isOwn || mayUse(labels.team) || props.value.includes(name),
+}: FieldProps & {
+  allowCustom?: boolean;
+  ownTeamsOnly?: boolean;
+  exclude?: string[];
+}): JSX.Element {
+  const available = allMonitors.value.filter(
+    ({ name, labels }) => !ownTeamsOnly || mayUse(labels.team) || props.value.includes(name),
   );
-  const options = offered
-    .filter(({ name }) => !without.includes(name))
+  const options = available
+    .filter(({ name }) => !exclude.includes(name))
     .map(({ name, title, target }) => ({ value: name, note: title ?? target }));
-  return <NamePicker {...props} noun="monitor" options={live.value ? options : undefined} />;
+
+  return (
+    <NamePicker {...props} resourceType="monitor" options={live.value ? options : undefined} />
+  );
 }
 
-export function ChannelPicker(props: PickerProps): JSX.Element {
-  const channels = useAll("/channels", RELOAD_SECONDS).data?.filter(
+export function ChannelPicker(props: FieldProps): JSX.Element {
+  const channels = useAll("/channels", REFRESH_SECONDS).data?.filter(
     (channel) => mayUse(channelTeam(channel) ?? "*") || props.value.includes(channel.name),
   );
   const options = channels?.map(({ name, kind, enabled }) => ({
     value: name,
     note: enabled ? kind.replace("_", " ") : "disabled",
   }));
-  return <NamePicker {...props} noun="channel" options={options} />;
+
+  return <NamePicker {...props} resourceType="channel" options={options} />;
 }
 
-export function RegionPicker(props: PickerProps): JSX.Element {
-  const regions = useAll("/regions", RELOAD_SECONDS).data?.filter(
+export function RegionPicker(props: FieldProps): JSX.Element {
+  const regions = useAll("/regions", REFRESH_SECONDS).data?.filter(
     (region) => !region.private || mayUse(region.team),
   );
   const options = regions?.map((region) => ({
     value: region.name,
     note: `${region.private ? "private, " : ""}${plural(region.agents, "agent")}`,
   }));
-  return <NamePicker {...props} noun="region" options={options} />;
+
+  return <NamePicker {...props} resourceType="region" options={options} />;
 }
 
-/** With `sets`, it gives labels to monitors, and so takes a bare word too. */
+/** Set `assignsLabels` when labelling monitors rather than filtering. Values are then optional. */
 export function LabelPicker({
   value,
   change,
-  sets,
+  assignsLabels,
   ...props
-}: PickerProps<Record<string, string>> & { sets?: boolean }): JSX.Element {
-  const whole = sets ? wholeLabel : String;
-  // The name of a stored label may contain a colon, so its text is not read again.
-  const pairOf = (text: string): [string, string] =>
+}: FieldProps<Record<string, string>> & { assignsLabels?: boolean }): JSX.Element {
+  const completeLabel = assignsLabels ? withDefaultLabelValue : String;
+
+  // Look up existing labels before parsing, because a label's name may contain a colon.
+  const toLabelPair = (text: string): [string, string] =>
     [value, ...allMonitors.value.map(({ labels }) => labels)]
       .flatMap((labels) => Object.entries(labels))
-      .find((pair) => pair.join(":") === text) ?? labelPair(whole(text));
+      .find((pair) => pair.join(":") === text) ?? parseLabel(completeLabel(text));
+
   return (
     <Picker
       {...props}
-      free
-      creates={sets}
+      allowCustom
+      suggestNewFirst={assignsLabels}
       options={allLabels.value}
       normalise={(text) => text.replace(/\s*[:=]\s*/, ":")}
-      refuse={(text, chosen) =>
-        labelProblem(
-          whole(text),
-          chosen.filter((label) => label !== whole(text)),
+      validate={(text, selected) =>
+        validateLabel(
+          completeLabel(text),
+          selected.filter((label) => label !== completeLabel(text)),
         )
       }
-      value={labelTexts(value)}
-      change={(texts) => change(Object.fromEntries(texts.map(pairOf)))}
+      value={formatLabels(value)}
+      change={(texts) => change(Object.fromEntries(texts.map(toLabelPair)))}
     />
   );
 }
 
-interface MatchesProps {
+interface MatchingMonitorsProps {
   monitors?: string[];
   labels?: Record<string, string>;
-  /** A monitor needs the name or the labels, not both. */
-  either?: boolean;
-  /** For a row that lists the same names already. */
-  onlyWarns?: boolean;
+  /** Matches monitors by name or by labels, instead of requiring both. */
+  matchAny?: boolean;
+  /** Renders nothing unless the selection is empty. */
+  warningOnly?: boolean;
 }
 
-/** The monitors that a choice covers at present. It warns if there is none. */
-export function Matches({
+/** Lists the monitors that currently match a selection, or warns if there are none. */
+export function MatchingMonitors({
   monitors = [],
   labels = {},
-  either,
-  onlyWarns,
-}: MatchesProps): JSX.Element | null {
+  matchAny,
+  warningOnly,
+}: MatchingMonitorsProps): JSX.Element | null {
   if (!live.value) return null;
-  const [byName, byLabel] = [monitors.length > 0, Object.keys(labels).length > 0];
+
+  const filtersByName = monitors.length > 0;
+  const filtersByLabel = Object.keys(labels).length > 0;
   const names = allMonitors.value
     .filter((monitor) => {
-      const [isNamed, isLabelled] = [
-        monitors.includes(monitor.name),
-        hasLabels(monitor.labels, labels),
-      ];
-      return either ? isNamed || (byLabel && isLabelled) : (isNamed || !byName) && isLabelled;
+      const matchesName = monitors.includes(monitor.name);
+      const matchesLabels = hasLabels(monitor.labels, labels);
+      return matchAny
+        ? matchesName || (filtersByLabel && matchesLabels)
+        : (matchesName || !filtersByName) && matchesLabels;
     })
     .map(({ name }) => name);
-  if (onlyWarns && names.length > 0) return null;
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
-  const both =
-    byName && byLabel && !either
+  if (warningOnly && names.length > 0) return null;
+
+  const overflowText =
+    names.length > MAX_MONITOR_NAMES ? ` and ${names.length - MAX_MONITOR_NAMES} more` : "";
+  const combinedFilterHint =
+    filtersByName && filtersByLabel && !matchAny
       ? " A monitor must match one of the names and all of the labels."
       : "";
+
   return (
     <p class={names.length > 0 ? "hint matches" : "hint matches caution"} aria-live="polite">
       {names.length > 0 ? (
-        `Matches ${plural(names.length, "monitor")}: ${names.slice(0, MAX_NAMED).join(", ")}${more}.`
+        `Matches ${plural(names.length, "monitor")}: ${names.slice(0, MAX_MONITOR_NAMES).join(", ")}${overflowText}.`
       ) : (
         <>
           <TriangleAlert aria-hidden="true" /> Matches no monitors, so this currently has no effect.
         </>
       )}
-      {both}
+      {combinedFilterHint}
     </p>
   );
 }

@@ -1,33 +1,40 @@
-// Brings the first error of a form into view.
+// Scrolls a form's first validation error into view.
 import type { RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 
-const CONTROLS = "input, textarea, select";
+const INPUT_SELECTOR = "input, textarea, select";
 
-/** Looks in the form or card around `near`, and opens folded sections on the way. */
-export function reveal(near: Element | null): void {
-  const errors = [
-    ...((near?.closest("form") ?? near?.closest(".card, main"))?.querySelectorAll(
-      ".field.refused, .refusal",
-    ) ?? []),
-  ];
+/**
+ * Searches the form or card that contains `element`, and expands any sections that hide an error.
+ */
+export function scrollToFirstError(element: Element | null): void {
+  const container = element?.closest("form") ?? element?.closest(".card, main");
+  const errors = [...(container?.querySelectorAll(".field.refused, .refusal") ?? [])];
   for (const error of errors) {
     for (
-      let fold = error.closest("details");
-      fold;
-      fold = fold.parentElement?.closest("details") ?? null
-    )
-      fold.open = true;
+      let details = error.closest("details");
+      details;
+      details = details.parentElement?.closest("details") ?? null
+    ) {
+      details.open = true;
+    }
   }
+
   errors[0]?.scrollIntoView({ block: "center" });
-  errors[0]?.querySelector<HTMLElement>(CONTROLS)?.focus({ preventScroll: true });
+  errors[0]?.querySelector<HTMLElement>(INPUT_SELECTOR)?.focus({ preventScroll: true });
 }
 
-/** Reveals an error when it appears, unless somebody is typing. Give the result to the element that shows it. */
-export function useReveal<T extends Element>(error: string | undefined): RefObject<T | null> {
+/** Scrolls to a new error, unless the user is typing. Attach the returned ref to the field. */
+export function useScrollToError<T extends Element>(
+  error: string | undefined,
+): RefObject<T | null> {
   const element = useRef<T>(null);
+
   useEffect(() => {
-    if (error && !document.activeElement?.matches(CONTROLS)) reveal(element.current);
+    if (error && !document.activeElement?.matches(INPUT_SELECTOR)) {
+      scrollToFirstError(element.current);
+    }
   }, [error]);
+
   return element;
 }

@@ -6,12 +6,12 @@ import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import { mayEdit } from "../api/me";
 import type { Incident, StatusPage, StatusPost } from "../api/types";
-import { COMPONENT_STATES, impactAfter, stateNames, stateOf } from "../status-pages/posts";
+import { COMPONENT_STATES, impactAfter, stateNames, currentPostState } from "../status-pages/posts";
 import { href } from "../routes";
 import { full } from "../time";
 import { Action } from "./form";
 import { Card, Nothing } from "./page";
-import { NewPost, NewUpdate, PostCorrection } from "../status-pages/post-forms";
+import { NewPostForm, NewUpdateForm, EditPostForm } from "../status-pages/post-forms";
 
 const CANCELLATION = { state: "cancelled", text: "This maintenance has been cancelled." } as const;
 
@@ -26,7 +26,7 @@ export function StatusPosts({ title, pages, incident }: { title: string; pages: 
   const write = <button type="button" class="button small" disabled={incident && !live.value} onClick={() => setWriting(true)}>New post</button>;
   return (
     <Card id="posts" title={title} aside={ownPages.length > 0 && !isWriting && write}>
-      {isWriting && <div class="sunken"><NewPost pages={ownPages} incident={incident} done={() => { setWriting(false); setCursor(undefined); reload(); }} /></div>}
+      {isWriting && <div class="sunken"><NewPostForm pages={ownPages} incident={incident} onDone={() => { setWriting(false); setCursor(undefined); reload(); }} /></div>}
       {posts.length > 0 ? (
         <ul class="lines">{posts.map((post) => <Post key={post.id} post={post} page={pages.find((page) => page.name === post.page)} incident={incident} reload={reload} />)}</ul>
       ) : !isWriting && <Nothing error={error} loaded={data !== undefined}>No posts yet.</Nothing>}
@@ -40,7 +40,7 @@ export function StatusPosts({ title, pages, incident }: { title: string; pages: 
 
 function Post({ post, page, incident, reload }: { post: StatusPost; page?: StatusPage; incident?: Incident; reload: () => void }): JSX.Element {
   const [form, setForm] = useState<"update" | "cancellation" | "correction">();
-  const state = stateOf(post, now());
+  const state = currentPostState(post, now());
   const impact = post.kind === "incident" && state !== "over" ? impactAfter(post.updates) : undefined;
   const done = (): void => {
     setForm(undefined);
@@ -65,7 +65,7 @@ function Post({ post, page, incident, reload }: { post: StatusPost; page?: Statu
       )}
       {form && (
         <div class="sunken whole-line">
-          {form === "correction" ? <PostCorrection post={post} page={page} done={done} /> : <NewUpdate post={post} first={form === "cancellation" ? CANCELLATION : undefined} done={done} />}
+          {form === "correction" ? <EditPostForm post={post} page={page} onDone={done} /> : <NewUpdateForm post={post} initial={form === "cancellation" ? CANCELLATION : undefined} onDone={done} />}
           {form === "cancellation" && post.from_window && <p class="hint">This changes only the status page. The window still suppresses notifications.</p>}
         </div>
       )}

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { me, usesTeams } from "../api/me";
 import { type Team, isTeamEditor } from "../auth/teams";
 import { SelectField } from "./inputs";
-import { Picker, type PickerProps } from "./picker";
+import { Picker, type FieldProps } from "./picker";
 
 interface TeamFieldProps {
   value: Team;
@@ -15,16 +15,18 @@ interface TeamFieldProps {
 /** The team that owns a resource. Hidden until the organisation has a team. */
 export function TeamField({ value, change, isShareable }: TeamFieldProps): JSX.Element | null {
   if (!usesTeams() && !value) return null;
+
   const { teams = [], all_teams = [] } = me.value ?? {};
   const options = isTeamEditor(me.value)
     ? teams
     : ["", ...(isShareable ? ["*"] : []), ...all_teams];
+
   return (
     <SelectField<string>
       label="Team"
       name="team"
       options={[...new Set([...options, value ?? ""])]}
-      words={{ "": "None (editors only)", "*": "Shared with all teams" }}
+      optionLabels={{ "": "None (editors only)", "*": "Shared with all teams" }}
       value={value ?? ""}
       change={change}
     />
@@ -33,15 +35,15 @@ export function TeamField({ value, change, isShareable }: TeamFieldProps): JSX.E
 
 /** The teams of a user or API token. */
 export const TeamsPicker = (
-  props: Pick<PickerProps, "value" | "change" | "problems">,
+  props: Pick<FieldProps, "value" | "change" | "problems">,
 ): JSX.Element => (
   <Picker
     {...props}
-    free
-    creates
+    allowCustom
+    suggestNewFirst
     label="Teams"
     name="teams"
-    empty="For example, payments"
+    placeholder="For example, payments"
     options={(me.value?.all_teams ?? []).map((value) => ({ value }))}
   />
 );

@@ -5,11 +5,12 @@ import { narrow, query } from "../routes";
 import { Tabs } from "./form";
 
 export function TeamFilter(): JSX.Element | null {
-  const own = me.value?.teams?.join() ?? "";
+  const ownTeams = me.value?.teams?.join() ?? "";
   const selected = query.value.get("team") ?? "";
   const options: [string, string][] = [["", "All teams"]];
-  if (own) options.push([own, "My teams"]);
-  if (selected && selected !== own) options.push([selected, selected]);
+  if (ownTeams) options.push([ownTeams, "My teams"]);
+  if (selected && selected !== ownTeams) options.push([selected, selected]);
+
   return options.length > 1 ? (
     <Tabs
       label="Teams"

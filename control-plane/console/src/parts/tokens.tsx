@@ -2,7 +2,7 @@
 import { SquareTerminal } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { mayTakeOver } from "../auth/permissions";
+import { mayTakeOverToken } from "../auth/permissions";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { MadeApiToken, Me } from "../api/types";
@@ -11,7 +11,7 @@ import { describeRole } from "../auth/teams";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { RoleChoice, type RoleOption, TEAM_EDITOR, grantOf } from "./people";
-import { TakeOver } from "../settings/user-details";
+import { TakeOverTokenButton } from "../settings/user-details";
 import { TeamsPicker } from "./team-fields";
 import { Time } from "./time";
 
@@ -32,7 +32,7 @@ export function ApiTokens(): JSX.Element {
               <span class="grow"><b>{token.name}</b> <code>{token.prefix}…</code> <small>{describeRole(token)}, owned by {token.person ?? "a deleted user"}</small> {token.paused && <small class="rule">paused</small>}</span>
               <small>{token.used_at ? <>last used <Time at={token.used_at} now={now()} /></> : "never used"}</small>
               {token.expires_at ? <Expiry at={token.expires_at} /> : <small>never expires</small>}
-              {mayTakeOver(me, token.person) && <TakeOver id={token.id} name={token.name} reload={reload} />}
+              {mayTakeOverToken(me, token.person) && <TakeOverTokenButton id={token.id} name={token.name} reload={reload} />}
               <Action class="button small" sure={`Revoke ${token.name}? Clients that use this token will lose access immediately.`}
                 act={async () => { await api.DELETE("/api-tokens/{id}", byId(token.id)); reload(); }}>Revoke</Action>
             </li>

@@ -4,13 +4,13 @@ import { useState } from "preact/hooks";
 import { STREAMED, answer, api, byId, lines } from "../api/client";
 import type { Check, CheckResult, MonitorSpec } from "../api/types";
 import { millis } from "../time";
-import { reason } from "../words";
-import { AllowTarget } from "../regions/egress-help";
+import { reasonLabel } from "../words";
+import { BlockedTargetHelp } from "../regions/egress-help";
 import { Action, type Problems, problemsOf } from "./form";
 import { Glyph, toState } from "./glyph";
 import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
-import { reveal } from "./scroll-to-error";
+import { scrollToFirstError } from "./scroll-to-error";
 import { StepTimes } from "../monitors/step-times";
 import { TraceLink } from "../monitors/trace-link";
 
@@ -53,7 +53,7 @@ export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.E
       if (!refuse || "" in problems) throw refused;
       refuse(problems);
       // Also when the same error comes a second time.
-      requestAnimationFrame(() => reveal(document.querySelector("main form")));
+      requestAnimationFrame(() => scrollToFirstError(document.querySelector("main form")));
     }
   };
   const scale = Math.max(1, ...(seen?.items.map((check) => total(check.phases)) ?? []));
@@ -71,7 +71,7 @@ export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.E
           <PhaseLegend />
         </div>
       ) : <p class="hint">{saved ? "Runs an extra check from every region. The results are saved and can trigger alerts." : "Runs one check from every region. No results are saved and no alerts are sent."}</p>}
-      {seen && isDone && !saved && <AllowTarget results={seen.items} />}
+      {seen && isDone && !saved && <BlockedTargetHelp results={seen.items} />}
       {seen && isDone && answers?.(seen)}
     </Card>
   );
@@ -82,7 +82,7 @@ function Seen({ check, scale }: { check: CheckResult; scale: number }): JSX.Elem
   return (
     <li>
       <Glyph state={state} label /> <b>{check.region}</b>
-      <span class="grow">{check.status ?? reason(check.reason)}</span>
+      <span class="grow">{check.status ?? reasonLabel(check.reason)}</span>
       <span>{millis(total(check.phases))}</span>
       <PhaseBar phases={check.phases} scale={scale} />
       <StepTimes details={check.details} />

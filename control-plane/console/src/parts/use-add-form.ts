@@ -2,11 +2,13 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { query } from "../routes";
 
-export function useAdding(resource: string): [boolean, (isAdding: boolean) => void] {
+export function useAddForm(resource: string): [boolean, (isAdding: boolean) => void] {
   const [isAdding, setAdding] = useState(false);
   const parameters = query.value;
+
   useLayoutEffect(() => {
     if (parameters.get("add") === resource) setAdding(true);
   }, [parameters, resource]);
+
   return [isAdding, setAdding];
 }

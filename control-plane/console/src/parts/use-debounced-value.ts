@@ -1,13 +1,15 @@
 // Debounces a search field, so that typing doesn't send a request for every key.
 import { useEffect, useState } from "preact/hooks";
 
-const TYPING_MS = 250;
+const DEBOUNCE_MS = 250;
 
-export function useSettled(text: string): string {
-  const [settled, settle] = useState(text);
+export function useDebouncedValue(text: string): string {
+  const [debounced, setDebounced] = useState(text);
+
   useEffect(() => {
-    const timer = window.setTimeout(() => settle(text), TYPING_MS);
+    const timer = window.setTimeout(() => setDebounced(text), DEBOUNCE_MS);
     return () => window.clearTimeout(timer);
   }, [text]);
-  return settled;
+
+  return debounced;
 }

@@ -1,9 +1,9 @@
-// What a form holds until it is saved.
+// Form state that accepts partial updates.
 import { useState } from "preact/hooks";
 
-export type Change<T> = (fields: Partial<T>) => void;
+export type UpdateDraft<T> = (fields: Partial<T>) => void;
 
-export function useDraft<T>(first: () => T): [T, Change<T>] {
-  const [draft, setDraft] = useState(first);
-  return [draft, (fields) => setDraft((before) => ({ ...before, ...fields }))];
+export function useDraft<T>(createInitial: () => T): [T, UpdateDraft<T>] {
+  const [draft, setDraft] = useState(createInitial);
+  return [draft, (fields) => setDraft((previous) => ({ ...previous, ...fields }))];
 }

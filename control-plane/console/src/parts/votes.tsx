@@ -1,7 +1,7 @@
 // How the regions voted.
 import type { JSX } from "preact";
 import type { VoteCount } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import type { State } from "../words";
 import { Badge, Glyph, toState } from "./glyph";
 import "./votes.css";
@@ -26,7 +26,7 @@ export const EachVote = ({ vote }: { vote: VoteCount }): JSX.Element => (
     {vote.votes.map((one) => (
       <li key={one.region} class={toState(one.state)}>
         <h3>{one.region} <Badge state={toState(one.state)} /></h3>
-        <p>{sentence(one.why)}</p>
+        <p>{formatError(one.why)}</p>
         {one.message && <small class="message">{one.message}</small>}
       </li>
     ))}

@@ -1,4 +1,4 @@
-// The agents of a region.
+// Lists a region's agents, with actions to drain, resume and revoke them.
 import type { JSX } from "preact";
 import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
@@ -15,17 +15,22 @@ const AGENT_ACTIONS = {
   revoke: (id: string) => api.POST("/agents/{id}/revoke", byId(id)),
 };
 
-function standing(agent: Agent): [State, string] {
+function agentStatus(agent: Agent): [State, string] {
   if (agent.state !== "enrolled") return ["down", `${agent.state}: ${agent.state_reason ?? ""}`];
   if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
-  const silent = span(now() - Date.parse(agent.last_heartbeat_at));
-  if (agent.draining) return ["paused", `draining, last seen ${silent} ago`];
-  if (agent.old_keys)
+
+  const sinceHeartbeat = span(now() - Date.parse(agent.last_heartbeat_at));
+  if (agent.draining) return ["paused", `draining, last seen ${sinceHeartbeat} ago`];
+  if (agent.old_keys) {
     return [
       "degraded",
-      `has outdated control plane keys, last seen ${silent} ago. Upgrade or re-enrol the agent`,
+      `has outdated control plane keys, last seen ${sinceHeartbeat} ago. Upgrade or re-enrol the agent`,
     ];
-  return agent.lost_at ? ["down", `offline for ${silent}`] : ["up", `last seen ${silent} ago`];
+  }
+
+  return agent.lost_at
+    ? ["down", `offline for ${sinceHeartbeat}`]
+    : ["up", `last seen ${sinceHeartbeat} ago`];
 }
 
 function rotationReminder(agent: Agent, channels: FallbackChannel[]): string {
@@ -39,26 +44,31 @@ function rotationReminder(agent: Agent, channels: FallbackChannel[]): string {
     : "";
 }
 
-export function Agents({ region }: { region: string }): JSX.Element {
+export function AgentTable({ region }: { region: string }): JSX.Element {
   const { data, error, reload } = useLoad(
     "/agents",
     { query: { limit: 200, state: "enrolled,quarantined", region } },
     5,
   );
   const fallbackChannels = useLoad("/fallback", {}).data?.channels ?? [];
-  // An ephemeral agent that is offline has left, unless it still has monitors.
+
+  // Hide offline ephemeral agents, unless monitors are still assigned to them.
   const agents =
     data?.items.filter((agent) => !(agent.ephemeral && agent.lost_at && !agent.monitors)) ?? [];
-  if (agents.length === 0)
+  if (agents.length === 0) {
     return (
       <Nothing error={error} loaded={data !== undefined}>
         This region has no agents, so no checks run here.
       </Nothing>
     );
-  const post = (agent: Agent, verb: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
-    await AGENT_ACTIONS[verb](agent.id);
-    reload();
-  };
+  }
+
+  const actionHandler =
+    (agent: Agent, action: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
+      await AGENT_ACTIONS[action](agent.id);
+      reload();
+    };
+
   return (
     <Scrolls label={`Agents in ${region}`}>
       <table class="figures">
@@ -76,7 +86,7 @@ export function Agents({ region }: { region: string }): JSX.Element {
         </thead>
         <tbody>
           {agents.map((agent) => {
-            const [state, words] = standing(agent);
+            const [state, statusText] = agentStatus(agent);
             return (
               <tr key={agent.id} id={agent.id}>
                 <td class="whole" title={agent.id}>
@@ -84,7 +94,7 @@ export function Agents({ region }: { region: string }): JSX.Element {
                   {agent.ephemeral && " (ephemeral)"}
                 </td>
                 <td class="whole">
-                  <Glyph state={state} /> {words}
+                  <Glyph state={state} /> {statusText}
                 </td>
                 <td data-label="Version">{agent.version}</td>
                 <td class="number" data-label="Monitors">
@@ -100,7 +110,7 @@ export function Agents({ region }: { region: string }): JSX.Element {
                     <Action
                       needs="admin"
                       class="button small"
-                      act={post(agent, agent.draining ? "resume" : "drain")}
+                      act={actionHandler(agent, agent.draining ? "resume" : "drain")}
                     >
                       {agent.draining ? "Resume" : "Drain"}
                     </Action>
@@ -109,7 +119,7 @@ export function Agents({ region }: { region: string }): JSX.Element {
                     needs="admin"
                     class="button small"
                     sure={`Revoke ${agent.host_name}? The agent will be disconnected, and must be enrolled again to reconnect.${rotationReminder(agent, fallbackChannels)}`}
-                    act={post(agent, "revoke")}
+                    act={actionHandler(agent, "revoke")}
                   >
                     Revoke
                   </Action>

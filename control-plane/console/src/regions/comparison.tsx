@@ -1,66 +1,69 @@
-// What the pages that compare regions share: filters, paging, and a graded figure.
+// Filters, pagination and value formatting for the pages that compare regions.
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { live } from "../api/board";
 import { useComparison } from "../api/time-series";
 import type { MonitorComparison } from "../api/types";
-import { type Cell, type Grade, LEGEND, type Measure } from "./grading";
-import { presentFigures } from "../dashboard/offline";
-import { useAgents, useOffline } from "../dashboard/fleet-status";
-import { type Range, rangeOf } from "../charts/time-range";
+import { type GradedValue, type Grade, GRADE_LEGENDS, type Metric } from "./grading";
+import { markOfflineStats } from "../dashboard/offline";
+import { useAgents, useOfflineRegions } from "../dashboard/fleet-status";
+import { type TimeRange, parseTimeRange } from "../charts/time-range";
 import { changedHref, href, narrow, path, query } from "../routes";
 import { Tabs } from "../parts/form";
 import { Nothing } from "../parts/page";
 import { RangePicker } from "../charts/range-picker";
-import { useSettled } from "../parts/use-debounced-value";
+import { useDebouncedValue } from "../parts/use-debounced-value";
 
-/** The filter offers this many labels. The address takes any. */
-const LABELS = 500;
+/** Limits the dropdown only. Any label can still be specified in the URL. */
+const MAX_LABEL_OPTIONS = 500;
 
-const NAME: Partial<Record<Measure, string>> = {
+const METRIC_LABELS: Partial<Record<Metric, string>> = {
   change: "vs baseline",
   availability: "Availability",
 };
 
-interface ComparisonProps<M extends Measure> {
-  /** The first one is the default. */
-  measures: readonly [M, ...M[]];
-  /** Only the monitors of this region. */
+interface RegionComparisonProps<M extends Metric> {
+  /** The metrics that the user can choose from. The first is the default. */
+  metrics: readonly [M, ...M[]];
+  /** If set, only monitors that run in this region are listed. */
   region?: string;
-  children: (monitors: MonitorComparison[], measure: M, range: Range) => ComponentChildren;
+  children: (monitors: MonitorComparison[], metric: M, range: TimeRange) => ComponentChildren;
 }
 
-export function Comparison<M extends Measure>({
-  measures,
+export function RegionComparison<M extends Metric>({
+  metrics,
   region,
   children,
-}: ComparisonProps<M>): JSX.Element {
-  const [text = "", label = "", cursor = ""] = ["text", "label", "cursor"].map(
-    (name) => query.value.get(name) ?? "",
-  );
-  const measure = measures.find((word) => word === query.value.get("by")) ?? measures[0];
-  const range = rangeOf(query.value, "24h");
-  const { data, error, isBusy } = useComparison(range, {
+}: RegionComparisonProps<M>): JSX.Element {
+  const text = query.value.get("text") ?? "";
+  const label = query.value.get("label") ?? "";
+  const cursor = query.value.get("cursor") ?? "";
+  const metric = metrics.find((option) => option === query.value.get("by")) ?? metrics[0];
+  const range = parseTimeRange(query.value, "24h");
+  const { data, error, isLoading } = useComparison(range, {
     region,
     label: label || undefined,
     cursor: cursor || undefined,
-    text: useSettled(text.trim()) || undefined,
+    text: useDebouncedValue(text.trim()) || undefined,
   });
-  const offline = useOffline(useAgents());
+
+  const offline = useOfflineRegions(useAgents());
+
   const monitors =
     data?.items.map((monitor) => ({
       ...monitor,
-      regions: presentFigures(monitor.regions, offline),
+      regions: markOfflineStats(monitor.regions, offline),
     })) ?? [];
   const board = live.value;
   const labels = useMemo(() => {
-    const all = [...(board?.items.values() ?? [])].flatMap((item) =>
+    const allLabels = [...(board?.items.values() ?? [])].flatMap((item) =>
       Object.entries(item.labels).map((pair) => pair.join(":")),
     );
-    return [...new Set([label, ...[...new Set(all)].sort().slice(0, LABELS)])]
+    return [...new Set([label, ...[...new Set(allLabels)].sort().slice(0, MAX_LABEL_OPTIONS)])]
       .filter(Boolean)
       .sort();
   }, [board, label]);
+
   return (
     <>
       <div class="filter comparing">
@@ -79,24 +82,24 @@ export function Comparison<M extends Measure>({
             onChange={(event) => narrow({ label: event.currentTarget.value, cursor: null })}
           >
             <option value="">All labels</option>
-            {labels.map((one) => (
-              <option key={one} value={one}>
-                {one}
+            {labels.map((option) => (
+              <option key={option} value={option}>
+                {option}
               </option>
             ))}
           </select>
         )}
         <Tabs
           label="Compare by"
-          value={measure}
-          options={measures.map((word) => [word, NAME[word] ?? word] as const)}
-          choose={(by) => narrow({ by })}
+          value={metric}
+          options={metrics.map((option) => [option, METRIC_LABELS[option] ?? option] as const)}
+          choose={(selected) => narrow({ by: selected })}
         />
         <RangePicker range={range} />
       </div>
-      <div aria-busy={isBusy}>
+      <div aria-busy={isLoading}>
         {monitors.length > 0 ? (
-          children(monitors, measure, range)
+          children(monitors, metric, range)
         ) : (
           <Nothing error={error} loaded={data !== undefined}>
             {text || label ? (
@@ -115,7 +118,7 @@ export function Comparison<M extends Measure>({
             First page
           </a>
         )}
-        {!isBusy && data?.next_cursor && (
+        {!isLoading && data?.next_cursor && (
           <a class="button" href={changedHref({ cursor: data.next_cursor })}>
             Next page
           </a>
@@ -125,31 +128,30 @@ export function Comparison<M extends Measure>({
   );
 }
 
-/** Arrows show the grade without colour. */
-const marks = (grade: Grade, measure: Measure): string =>
-  (measure === "availability" ? "↓" : "↑").repeat(
-    grade === "severe" ? 2 : grade === "notable" ? 1 : 0,
-  );
+const ARROW_COUNTS: Partial<Record<Grade, number>> = { notable: 1, severe: 2 };
 
-export const Figure = ({
-  cell: { grade, text },
-  measure,
-}: {
-  cell: Cell;
-  measure: Measure;
-}): JSX.Element => (
+/** Arrows convey the grade without relying on colour. */
+const gradeArrows = (grade: Grade, metric: Metric): string =>
+  (metric === "availability" ? "↓" : "↑").repeat(ARROW_COUNTS[grade] ?? 0);
+
+interface GradedMetricProps {
+  cell: GradedValue;
+  metric: Metric;
+}
+
+export const GradedMetric = ({ cell: { grade, text }, metric }: GradedMetricProps): JSX.Element => (
   <span class={`figure ${grade}`}>
-    {marks(grade, measure)} {text}
+    {gradeArrows(grade, metric)} {text}
   </span>
 );
 
-export const GradeLegend = ({ measure }: { measure: Measure }): JSX.Element => (
+export const GradeLegend = ({ metric }: { metric: Metric }): JSX.Element => (
   <p class="legend">
-    {measure === "change" && <span>Response time as a multiple of the region's baseline.</span>}
-    {measure === "change" && (
-      <Figure cell={{ grade: "past", text: "past slowdown" }} measure={measure} />
+    {metric === "change" && <span>Response time as a multiple of the region's baseline.</span>}
+    {metric === "change" && (
+      <GradedMetric cell={{ grade: "past", text: "past slowdown" }} metric={metric} />
     )}
-    <Figure cell={{ grade: "notable", text: LEGEND[measure][0] }} measure={measure} />
-    <Figure cell={{ grade: "severe", text: LEGEND[measure][1] }} measure={measure} />
+    <GradedMetric cell={{ grade: "notable", text: GRADE_LEGENDS[metric][0] }} metric={metric} />
+    <GradedMetric cell={{ grade: "severe", text: GRADE_LEGENDS[metric][1] }} metric={metric} />
   </p>
 );

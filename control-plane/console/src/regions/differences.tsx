@@ -1,94 +1,100 @@
-// What differs between the regions now, in sentences.
+// Lists current differences between regions, such as a region that is slow or failing.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { titleOf } from "../api/board";
 import { now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageRegionDifference, RegionDifference } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { href, monitorHref, regionHref } from "../routes";
 import { fullWithSeconds, plural, stamp } from "../time";
 import { Glyph } from "../parts/glyph";
 
 const REFRESH_SECONDS = 5;
-/** The most that the API lists at once. */
-const MOST = 200;
-/** A short list names this many monitors for each difference. */
-const NAMED = 5;
-const SHOWN = 6;
+const MAX_PAGE_SIZE = 200;
+/** The number of monitors listed for each difference in the compact view. */
+const MAX_MONITOR_NAMES = 5;
+const DEFAULT_MAX_VISIBLE = 6;
 
 export const useDifferences = (
-  only: { region?: string; monitor?: string; label?: string } = {},
+  filters: { region?: string; monitor?: string; label?: string } = {},
 ): Loaded<PageRegionDifference> =>
-  useLoad("/region-differences", { query: { ...only, limit: MOST } }, REFRESH_SECONDS);
+  useLoad("/region-differences", { query: { ...filters, limit: MAX_PAGE_SIZE } }, REFRESH_SECONDS);
 
-const keyOf = ({ region, kind, cause, what }: RegionDifference): string =>
+const differenceKey = ({ region, kind, cause, what }: RegionDifference): string =>
   `${region} ${kind} ${cause ?? what}`;
 
-export const Since = ({ at }: { at: string }): JSX.Element => (
+export const SinceTime = ({ timestamp }: { timestamp: string }): JSX.Element => (
   <>
     since{" "}
-    <time dateTime={at} title={fullWithSeconds(at)}>
-      {stamp(at, now())}
+    <time dateTime={timestamp} title={fullWithSeconds(timestamp)}>
+      {stamp(timestamp, now())}
     </time>
   </>
 );
 
-const Place = ({ region }: { region?: string | null }): JSX.Element => (
+const RegionNameLink = ({ region }: { region?: string | null }): JSX.Element => (
   <a href={region ? regionHref(region) : href("/regions")}>
     <b>{region ?? "All regions"}</b>
   </a>
 );
 
-const remark = ({ kind, monitor_count, elsewhere }: RegionDifference): string =>
+const comparisonNote = ({ kind, monitor_count, elsewhere }: RegionDifference): string =>
   kind === "slow" && monitor_count > 1
     ? `${elsewhere} Response times shown are for a typical monitor.`
     : elsewhere;
 
-interface DifferencesProps {
+interface DifferenceListProps {
   loaded: Loaded<PageRegionDifference>;
-  /** The others are folded. */
-  most?: number;
+  /** Additional differences are hidden behind a "Show more" button. */
+  maxVisible?: number;
   /** Lists what differs for each monitor. */
   isDetailed?: boolean;
 }
 
-export function Differences({
+export function DifferenceList({
   loaded: { data, error },
-  most = SHOWN,
+  maxVisible = DEFAULT_MAX_VISIBLE,
   isDetailed,
-}: DifferencesProps): JSX.Element | null {
-  const [isWhole, setWhole] = useState(false);
-  if (error)
+}: DifferenceListProps): JSX.Element | null {
+  const [isExpanded, setExpanded] = useState(false);
+  if (error) {
     return (
       <p class="nothing refused" role="alert">
-        The differences between regions could not be loaded. {sentence(error)}
+        The differences between regions could not be loaded. {formatError(error)}
       </p>
     );
+  }
   if (!data || data.items.length === 0) return null;
-  const hidden = isWhole ? 0 : data.items.length - most;
+
+  const hiddenCount = isExpanded ? 0 : data.items.length - maxVisible;
+
   return (
     <ul class="differences" aria-label="Differences between regions">
-      {data.items.slice(0, isWhole ? undefined : most).map((difference) => (
-        <li key={keyOf(difference)} class={difference.kind === "failing" ? "down" : "degraded"}>
+      {data.items.slice(0, isExpanded ? undefined : maxVisible).map((difference) => (
+        <li
+          key={differenceKey(difference)}
+          class={difference.kind === "failing" ? "down" : "degraded"}
+        >
           <Glyph state={difference.kind === "failing" ? "down" : "degraded"} />
           <div>
             <p>
-              <Place region={difference.region} />: {difference.what}{" "}
-              <Since at={difference.since} />, affecting{" "}
-              {plural(difference.monitor_count, "monitor")}. <small>{remark(difference)}</small>
+              <RegionNameLink region={difference.region} />: {difference.what}{" "}
+              <SinceTime timestamp={difference.since} />, affecting{" "}
+              {plural(difference.monitor_count, "monitor")}.{" "}
+              <small>{comparisonNote(difference)}</small>
             </p>
-            <Affected
+            <AffectedMonitors
               difference={difference}
               isDetailed={isDetailed || difference.monitor_count === 1}
             />
           </div>
         </li>
       ))}
-      {hidden > 0 && (
+      {hiddenCount > 0 && (
         <li>
-          <button type="button" class="link" onClick={() => setWhole(true)}>
-            Show {plural(hidden, "more difference")}
+          <button type="button" class="link" onClick={() => setExpanded(true)}>
+            Show {plural(hiddenCount, "more difference")}
           </button>
         </li>
       )}
@@ -96,33 +102,33 @@ export function Differences({
   );
 }
 
-function Affected({
-  difference,
-  isDetailed,
-}: {
+interface AffectedMonitorsProps {
   difference: RegionDifference;
   isDetailed: boolean;
-}): JSX.Element {
+}
+
+function AffectedMonitors({ difference, isDetailed }: AffectedMonitorsProps): JSX.Element {
   const { region, monitors, monitor_count, what } = difference;
-  const named = isDetailed ? monitors : monitors.slice(0, NAMED);
+  const visibleMonitors = isDetailed ? monitors : monitors.slice(0, MAX_MONITOR_NAMES);
+
   return (
     <ul class={isDetailed ? "facts detailed" : "facts"}>
-      {named.map((monitor) => (
+      {visibleMonitors.map((monitor) => (
         <li key={monitor.id}>
           <a href={monitorHref(monitor.id, { focus: region })}>
             {titleOf(monitor.id, monitor.name)}
           </a>
           {isDetailed && (monitor.what !== what || monitor_count > 1) && (
             <>
-              , <Since at={monitor.since} />: {monitor.what}
+              , <SinceTime timestamp={monitor.since} />: {monitor.what}
             </>
           )}
         </li>
       ))}
-      {monitor_count > named.length && (
+      {monitor_count > visibleMonitors.length && (
         <li>
           <a href={region ? regionHref(region) : href("/regions")}>
-            and {(monitor_count - named.length).toLocaleString()} more
+            and {(monitor_count - visibleMonitors.length).toLocaleString()} more
           </a>
         </li>
       )}
@@ -130,14 +136,15 @@ function Affected({
   );
 }
 
-/** The differences that name a monitor. */
+/** Lists the regional differences that affect one monitor. */
 export function MonitorDifferences({ id }: { id: string }): JSX.Element {
   const sentences = useDifferences({ monitor: id }).data?.items.map((difference) => {
-    const [own] = difference.monitors;
+    const [monitor] = difference.monitors;
     return (
-      own && (
-        <p key={keyOf(difference)} class="difference">
-          <Place region={difference.region} />, <Since at={own.since} />: {own.what}.
+      monitor && (
+        <p key={differenceKey(difference)} class="difference">
+          <RegionNameLink region={difference.region} />, <SinceTime timestamp={monitor.since} />:{" "}
+          {monitor.what}.
         </p>
       )
     );

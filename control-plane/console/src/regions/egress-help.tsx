@@ -1,27 +1,27 @@
-// The exact lines that let an agent, or the control plane, reach a private address.
+// Instructions for allowing an agent or the control plane to reach a private IP address.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { RegionState } from "../api/types";
-import { isNetwork, safeDestination } from "./egress";
-import { Command } from "../parts/copyable-command";
+import { isIpOrCidr, safeDestination } from "./egress";
+import { CopyableCommand } from "../parts/copyable-command";
 import { TextField } from "../parts/inputs";
 
-type Result = Pick<RegionState, "region" | "blocked_destination">;
+type RegionResult = Pick<RegionState, "region" | "blocked_destination">;
 
-/** One box for each destination that agents refused. */
-export function AllowTarget({ results }: { results: Result[] }): JSX.Element {
+/** Shows instructions for each destination that the agents blocked. */
+export function BlockedTargetHelp({ results }: { results: RegionResult[] }): JSX.Element {
   const byDestination = Map.groupBy(results, (result) =>
     safeDestination(result.blocked_destination),
   );
   return (
     <>
       {[...byDestination].map(
-        ([destination, alike]) =>
+        ([destination, blockedResults]) =>
           destination && (
-            <AgentLines
+            <AgentEgressInstructions
               key={destination}
               destination={destination}
-              regions={alike.map(({ region }) => region)}
+              regions={blockedResults.map(({ region }) => region)}
             />
           ),
       )}
@@ -29,31 +29,35 @@ export function AllowTarget({ results }: { results: Result[] }): JSX.Element {
   );
 }
 
-function AgentLines({
-  destination,
-  regions,
-}: {
+interface AgentEgressInstructionsProps {
   destination: string;
   regions: string[];
-}): JSX.Element {
-  const [typed, setTyped] = useState("");
-  const isName = !isNetwork(destination);
-  const address = (isName ? [typed.trim()] : [destination]).find(isNetwork) ?? "ADDRESS";
+}
+
+function AgentEgressInstructions({
+  destination,
+  regions,
+}: AgentEgressInstructionsProps): JSX.Element {
+  const [enteredAddress, setEnteredAddress] = useState("");
+  const isHostname = !isIpOrCidr(destination);
+  const candidate = isHostname ? enteredAddress.trim() : destination;
+  const address = isIpOrCidr(candidate) ? candidate : "ADDRESS";
+
   return (
     <div class="allow">
       <p>
         <b>
-          {destination} {isName ? "resolves to" : "is"} a private address.
+          {destination} {isHostname ? "resolves to" : "is"} a private address.
         </b>{" "}
         Agents block private addresses unless you allow them.
       </p>
-      {isName && (
+      {isHostname && (
         <TextField
           label="IP address or CIDR range"
           name="address"
           example="10.0.0.0/8"
-          value={typed}
-          change={setTyped}
+          value={enteredAddress}
+          change={setEnteredAddress}
           hint={`To find the IP address, run "getent ahosts ${destination}" on the agent's host.`}
         />
       )}
@@ -61,15 +65,15 @@ function AgentLines({
         Run this on each agent's host in the {regions.length === 1 ? "region" : "regions"}{" "}
         <b>{regions.join(", ")}</b>:
       </p>
-      <Command
+      <CopyableCommand
         text={`sudo hyperverge-agent allow ${address} && sudo systemctl restart hyperverge-agent`}
       />
       <details>
         <summary>In a container, or with an older agent</summary>
         <p>Start the all-in-one container with:</p>
-        <Command text={`--env HYPERVERGE_AGENT_EGRESS__ALLOW=${address}`} />
+        <CopyableCommand text={`--env HYPERVERGE_AGENT_EGRESS__ALLOW=${address}`} />
         <p>Start a standalone agent container with:</p>
-        <Command text={`--env HYPERVERGE_EGRESS__ALLOW=${address}`} />
+        <CopyableCommand text={`--env HYPERVERGE_EGRESS__ALLOW=${address}`} />
         <p>
           Agent versions up to 0.3.0 don't have this command. Add the address to{" "}
           <code>[egress] allow</code> in <code>/etc/hyperverge/agent.toml</code>, and restart the
@@ -80,13 +84,14 @@ function AgentLines({
   );
 }
 
-/** For the error of a test message. */
-export function AllowReceiver({
-  address,
-}: {
+interface BlockedReceiverHelpProps {
   address: string | null | undefined;
-}): JSX.Element | null {
-  if (!address || !isNetwork(address)) return null;
+}
+
+/** Shown when the egress policy blocks a test notification. */
+export function BlockedReceiverHelp({ address }: BlockedReceiverHelpProps): JSX.Element | null {
+  if (!address || !isIpOrCidr(address)) return null;
+
   return (
     <div class="allow">
       <p>
@@ -97,13 +102,13 @@ export function AllowReceiver({
         Set this under <code>[egress]</code> in <code>/etc/hyperverge/control-plane.toml</code>, or
         add the address to the existing list:
       </p>
-      <Command text={`allow = ["${address}"]`} />
+      <CopyableCommand text={`allow = ["${address}"]`} />
       <p>Then reload the control plane:</p>
-      <Command text="sudo systemctl reload hyperverge-control-plane" />
+      <CopyableCommand text="sudo systemctl reload hyperverge-control-plane" />
       <details>
         <summary>In a container</summary>
         <p>Start the container with:</p>
-        <Command text={`--env HYPERVERGE_EGRESS__ALLOW=${address}`} />
+        <CopyableCommand text={`--env HYPERVERGE_EGRESS__ALLOW=${address}`} />
       </details>
     </div>
   );

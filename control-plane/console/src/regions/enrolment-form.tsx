@@ -1,4 +1,4 @@
-// Creates an enrolment token, and shows the commands that place an agent with it.
+// Creates an enrolment token and shows the commands to install an agent with it.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
@@ -6,36 +6,44 @@ import type { MadeEnrollmentToken } from "../api/types";
 import { EnrolmentTokens } from "./enrolment-tokens";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
 import { TextField } from "../parts/inputs";
-import { Install } from "./install-instructions";
+import { InstallInstructions } from "./install-instructions";
 
-const ONE_AGENT = { uses: "1", expires_in: "1h", ephemeral: false };
-const AUTOSCALING = { uses: "10000", expires_in: "365d", ephemeral: true };
+const SINGLE_AGENT_LIMITS = { uses: "1", expires_in: "1h", ephemeral: false };
+const AUTOSCALING_LIMITS = { uses: "10000", expires_in: "365d", ephemeral: true };
 
-export function Enrol({ regions, reload }: { regions: string[]; reload: () => void }): JSX.Element {
+interface EnrolmentFormProps {
+  regions: string[];
+  reload: () => void;
+}
+
+export function EnrolmentForm({ regions, reload }: EnrolmentFormProps): JSX.Element {
   const [region, setRegion] = useState("");
   const [isPrivate, setPrivate] = useState(false);
-  const [terms, setTerms] = useState(ONE_AGENT);
-  const [made, setMade] = useState<MadeEnrollmentToken | null>(null);
+  const [limits, setLimits] = useState(SINGLE_AGENT_LIMITS);
+  const [enrolment, setEnrolment] = useState<MadeEnrollmentToken | null>(null);
   const [problems, setProblems] = useState<Problems>({});
-  const make = async (): Promise<void> => {
+
+  const createToken = async (): Promise<void> => {
     try {
-      const wanted = {
+      const request = {
         region,
         ...(isPrivate ? { private: true } : {}),
-        ...terms,
-        uses: Number(terms.uses) || 0,
+        ...limits,
+        uses: Number(limits.uses) || 0,
       };
-      setMade(await answer(api.POST("/enrollment-tokens", { body: wanted })));
+      setEnrolment(await answer(api.POST("/enrollment-tokens", { body: request })));
       setProblems({});
       reload();
-    } catch (refused) {
-      setProblems(problemsOf(refused));
+    } catch (error) {
+      setProblems(problemsOf(error));
     }
   };
-  const add = async (): Promise<void> => {
+
+  const addRegion = async (): Promise<void> => {
     await api.POST("/regions", { body: { name: region, private: isPrivate } });
     reload();
   };
+
   return (
     <>
       <div class="inline">
@@ -51,11 +59,11 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
             ))}
           </datalist>
         </Field>
-        <Action class="button main" act={make} disabled={region === ""}>
+        <Action class="button main" act={createToken} disabled={region === ""}>
           Generate install command
         </Action>
         {region !== "" && !regions.includes(region) && (
-          <Action act={add}>Add region without an agent</Action>
+          <Action act={addRegion}>Add region without an agent</Action>
         )}
       </div>
       <p class="hint">Choose a region, or enter a new name such as eu-west to create one.</p>
@@ -67,8 +75,8 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
         <label class="check-field">
           <input
             type="checkbox"
-            checked={terms.ephemeral}
-            onChange={() => setTerms(terms.ephemeral ? ONE_AGENT : AUTOSCALING)}
+            checked={limits.ephemeral}
+            onChange={() => setLimits(limits.ephemeral ? SINGLE_AGENT_LIMITS : AUTOSCALING_LIMITS)}
           />{" "}
           Autoscaling (reusable token, and no alert when an agent shuts down)
         </label>
@@ -80,21 +88,21 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
             label="Number of agents"
             name="uses"
             problems={problems}
-            value={terms.uses}
-            change={(uses) => setTerms({ ...terms, uses })}
+            value={limits.uses}
+            change={(uses) => setLimits({ ...limits, uses })}
           />
           <TextField
             label="Valid for"
             name="expires_in"
             problems={problems}
-            value={terms.expires_in}
-            change={(expires_in) => setTerms({ ...terms, expires_in })}
+            value={limits.expires_in}
+            change={(expires_in) => setLimits({ ...limits, expires_in })}
           />
         </div>
       </details>
       <Rest problems={problems} shown={["region", "uses", "expires_in"]} />
-      {made && <Install made={made} />}
-      <EnrolmentTokens key={made?.token} />
+      {enrolment && <InstallInstructions enrolment={enrolment} />}
+      <EnrolmentTokens key={enrolment?.token} />
     </>
   );
 }

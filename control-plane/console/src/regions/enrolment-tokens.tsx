@@ -1,4 +1,4 @@
-// The enrolment tokens that can still place an agent.
+// Lists the enrolment tokens that haven't expired or been used up.
 import type { JSX } from "preact";
 import { api, byId, now } from "../api/client";
 import { useAll } from "../api/load";
@@ -8,20 +8,22 @@ import { Nothing } from "../parts/page";
 
 export function EnrolmentTokens(): JSX.Element | null {
   const { data = [], error, reload } = useAll("/enrollment-tokens", 30);
-  const open = data.filter(
+  const activeTokens = data.filter(
     ({ used = 0, uses = 1, expires_at }) => used < uses && Date.parse(expires_at) > now(),
   );
-  if (open.length === 0)
+  if (activeTokens.length === 0) {
     return error ? (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     ) : null;
+  }
+
   return (
     <details class="sunken">
-      <summary>{plural(open.length, "active enrolment token")}</summary>
+      <summary>{plural(activeTokens.length, "active enrolment token")}</summary>
       <ul class="lines">
-        {open.map(({ id, region, used, uses, expires_at }) => (
+        {activeTokens.map(({ id, region, used, uses, expires_at }) => (
           <li key={id} class="channel">
             <span class="grow">
               <b>{region}</b>{" "}

@@ -1,4 +1,4 @@
-// Grades a region's figures against its usual ones, and against the other regions.
+// Grades a region's statistics against its own baseline and against the other regions.
 import { greatest, group, median } from "d3-array";
 import type { RegionFigures, Slowdown } from "../api/types";
 import { exactMillis, millis, percent, span, stamp } from "../time";
@@ -6,35 +6,35 @@ import { PHASE, PHASES, type State } from "../words";
 
 export const QUANTILES = ["p50", "p95", "p99"] as const;
 export type Quantile = (typeof QUANTILES)[number];
-export const MEASURES = ["change", "availability", ...QUANTILES] as const;
-export type Measure = (typeof MEASURES)[number];
+export const METRICS = ["change", "availability", ...QUANTILES] as const;
+export type Metric = (typeof METRICS)[number];
 
-/** `none` has no figure, and `past` is a slowdown that has ended. */
+/** `none` means that there is no data, and `past` marks a slowdown that has ended. */
 export type Grade = "none" | "usual" | "past" | "notable" | "severe";
 
-export interface Cell {
+export interface GradedValue {
   grade: Grade;
   text: string;
 }
 
 const SEVERE_AVAILABILITY = 0.99;
-const SEVERE_CHANGE = 3;
-/** Multiples of the other regions' median. */
+const SEVERE_BASELINE_RATIO = 3;
+/** Response time thresholds, as multiples of the other regions' median. */
 const NOTABLE_RATIO = 2;
 const SEVERE_RATIO = 5;
-/** 3 ms beside 1 ms is no difference that matters. */
-const LEAST_DIFFERENCE_MS = 25;
+/** Smaller differences are ignored, so that 3 ms isn't flagged as three times slower than 1 ms. */
+const MIN_DIFFERENCE_MS = 25;
 
 const QUANTILE_LEGEND = [
   `${NOTABLE_RATIO}× the other regions' median`,
   `${SEVERE_RATIO}× or more, or all checks failed`,
 ] as const;
 
-/** What `notable` and `severe` mean. */
-export const LEGEND: Record<Measure, readonly [string, string]> = {
+/** The legend text for the `notable` and `severe` grades of each metric. */
+export const GRADE_LEGENDS: Record<Metric, readonly [string, string]> = {
   change: [
     "currently slower than baseline",
-    `${SEVERE_CHANGE}× baseline or more, or all checks failed`,
+    `${SEVERE_BASELINE_RATIO}× baseline or more, or all checks failed`,
   ],
   availability: ["some checks failed", `below ${SEVERE_AVAILABILITY * 100}%`],
   p50: QUANTILE_LEGEND,
@@ -42,23 +42,23 @@ export const LEGEND: Record<Measure, readonly [string, string]> = {
   p99: QUANTILE_LEGEND,
 };
 
-/** The median of a figure in all regions but one. */
-export const elsewhere = (
-  all: RegionFigures[],
+export const medianOfOtherRegions = (
+  allRegions: RegionFigures[],
   region: string,
-  measure: Measure,
+  metric: Metric,
 ): number | undefined =>
   median(
-    all.filter((one) => one.region !== region),
-    (one) => one[measure],
+    allRegions.filter((stats) => stats.region !== region),
+    (stats) => stats[metric],
   );
 
-const ongoing = (slowdowns: Slowdown[]): Slowdown | undefined =>
+const findOngoingSlowdown = (slowdowns: Slowdown[]): Slowdown | undefined =>
   slowdowns.find(({ ended_at }) => !ended_at);
-const excess = ({ observed, usual }: Slowdown): number => observed - usual;
 
-/** What is wrong in a region now, whatever the range. */
-export function presentOf({
+const excessLatency = ({ observed, usual }: Slowdown): number => observed - usual;
+
+/** Returns the region's current problem, if any, regardless of the selected time range. */
+export function currentProblem({
   state,
   slowdowns,
   failing_unconfirmed,
@@ -67,83 +67,101 @@ export function presentOf({
   if (state === "degraded") return { state, text: "Degraded now" };
   if (state !== "up") return { state: "unknown", text: "No data now" };
   if (failing_unconfirmed) return { state: "degraded", text: "Failing now" };
-  return ongoing(slowdowns) ? { state: "degraded", text: "Slow now" } : null;
+  return findOngoingSlowdown(slowdowns) ? { state: "degraded", text: "Slow now" } : null;
 }
 
-function changeCell({ change: worst, slowdowns, band, p50 }: RegionFigures): Cell {
-  if (typeof worst !== "number") return { grade: "none", text: "no baseline yet" };
-  const present = ongoing(slowdowns);
-  // The API's figure is that of the worst slowdown, which may have ended.
-  const change =
-    present && band && present !== greatest(slowdowns, excess)
-      ? 1 + excess(present) / band.usual
-      : worst;
-  const text = `${change.toFixed(change < 10 ? 1 : 0)}×`;
-  if (!present && slowdowns.length > 0) return { grade: "past", text };
-  const isSlow = present !== undefined || (p50 ?? 0) > (band?.limit ?? Infinity);
-  return { grade: !isSlow ? "usual" : change >= SEVERE_CHANGE ? "severe" : "notable", text };
+function gradeAgainstBaseline({
+  change: worstRatio,
+  slowdowns,
+  band,
+  p50,
+}: RegionFigures): GradedValue {
+  if (typeof worstRatio !== "number") return { grade: "none", text: "no baseline yet" };
+
+  const ongoing = findOngoingSlowdown(slowdowns);
+
+  // The API reports the ratio for the worst slowdown, but the ongoing slowdown matters more.
+  const ratio =
+    ongoing && band && ongoing !== greatest(slowdowns, excessLatency)
+      ? 1 + excessLatency(ongoing) / band.usual
+      : worstRatio;
+  const text = `${ratio.toFixed(ratio < 10 ? 1 : 0)}×`;
+  if (!ongoing && slowdowns.length > 0) return { grade: "past", text };
+
+  const isSlow = ongoing !== undefined || (p50 ?? 0) > (band?.limit ?? Infinity);
+  if (!isSlow) return { grade: "usual", text };
+  return { grade: ratio >= SEVERE_BASELINE_RATIO ? "severe" : "notable", text };
 }
 
-function quantileCell(ms: number, others = ms): Cell {
-  const ratio = ms - others < LEAST_DIFFERENCE_MS ? 1 : ms / others;
-  return {
-    grade: ratio >= SEVERE_RATIO ? "severe" : ratio >= NOTABLE_RATIO ? "notable" : "usual",
-    text: exactMillis(ms),
-  };
+function gradeQuantile(ms: number, otherRegionsMs = ms): GradedValue {
+  const ratio = ms - otherRegionsMs < MIN_DIFFERENCE_MS ? 1 : ms / otherRegionsMs;
+  const text = exactMillis(ms);
+  if (ratio >= SEVERE_RATIO) return { grade: "severe", text };
+  return { grade: ratio >= NOTABLE_RATIO ? "notable" : "usual", text };
 }
 
-export function cellOf(one: RegionFigures, all: RegionFigures[], measure: Measure): Cell {
-  if (one.checks === 0) return { grade: "none", text: "no checks" };
-  if (measure === "availability") {
-    const share = one.availability ?? 0;
-    return {
-      grade: share < SEVERE_AVAILABILITY ? "severe" : one.failed > 0 ? "notable" : "usual",
-      text: percent(share),
-    };
+export function gradeRegion(
+  stats: RegionFigures,
+  allRegions: RegionFigures[],
+  metric: Metric,
+): GradedValue {
+  if (stats.checks === 0) return { grade: "none", text: "no checks" };
+  if (metric === "availability") {
+    const availability = stats.availability ?? 0;
+    const text = percent(availability);
+    if (availability < SEVERE_AVAILABILITY) return { grade: "severe", text };
+    return { grade: stats.failed > 0 ? "notable" : "usual", text };
   }
-  if (one.failed === one.checks) return { grade: "severe", text: "all failed" };
-  if (measure === "change") return changeCell(one);
-  const ms = one[measure];
+  if (stats.failed === stats.checks) return { grade: "severe", text: "all failed" };
+  if (metric === "change") return gradeAgainstBaseline(stats);
+
+  const ms = stats[metric];
+
   return typeof ms === "number"
-    ? quantileCell(ms, elsewhere(all, one.region, measure))
+    ? gradeQuantile(ms, medianOfOtherRegions(allRegions, stats.region, metric))
     : { grade: "none", text: "–" };
 }
 
-export const standsOut = (one: RegionFigures, all: RegionFigures[], measure: Measure): boolean =>
-  presentOf(one) !== null ||
-  one.failed > 0 ||
-  ["past", "notable", "severe"].includes(cellOf(one, all, measure).grade);
+export const isAnomalous = (
+  stats: RegionFigures,
+  allRegions: RegionFigures[],
+  metric: Metric,
+): boolean =>
+  currentProblem(stats) !== null ||
+  stats.failed > 0 ||
+  ["past", "notable", "severe"].includes(gradeRegion(stats, allRegions, metric).grade);
 
-/** The phase and the start of the present slowdown, else the end of the worst one, else the median. */
-export function changeNote({ slowdowns, p50 }: RegionFigures, now: number): string {
-  const worst = ongoing(slowdowns) ?? greatest(slowdowns, excess);
-  if (!worst) return `median ${millis(p50)}`;
-  if (worst.ended_at)
-    return `for ${span(Date.parse(worst.ended_at) - Date.parse(worst.started_at))}, ended ${stamp(worst.ended_at, now)}`;
-  const phase = PHASES.find((one) => one === worst.phase);
-  return `${phase ? `${PHASE[phase]} ` : ""}${millis(worst.observed)} since ${stamp(worst.started_at, now)}`;
+/** Describes the ongoing or worst slowdown. Falls back to the median response time. */
+export function describeSlowdown({ slowdowns, p50 }: RegionFigures, now: number): string {
+  const slowdown = findOngoingSlowdown(slowdowns) ?? greatest(slowdowns, excessLatency);
+  if (!slowdown) return `median ${millis(p50)}`;
+  if (slowdown.ended_at) {
+    return `for ${span(Date.parse(slowdown.ended_at) - Date.parse(slowdown.started_at))}, ended ${stamp(slowdown.ended_at, now)}`;
+  }
+
+  const phase = PHASES.find((candidate) => candidate === slowdown.phase);
+  return `${phase ? `${PHASE[phase]} ` : ""}${millis(slowdown.observed)} since ${stamp(slowdown.started_at, now)}`;
 }
 
-/** The region to look at first: the one with the greatest slowdown, else with the most failures. */
-export const mostUnusual = (all: RegionFigures[]): RegionFigures | undefined =>
-  greatest(all, (one) =>
-    one.slowdowns.length > 0
-      ? 1 + (one.change ?? 0)
-      : one.checks === one.failed
-        ? -1
-        : one.failed / one.checks,
-  );
+/** Returns the region with the largest slowdown, or otherwise the highest failure rate. */
+export const mostAnomalousRegion = (allRegions: RegionFigures[]): RegionFigures | undefined =>
+  greatest(allRegions, (stats) => {
+    if (stats.slowdowns.length > 0) return 1 + (stats.change ?? 0);
+    // A region without successful checks has no response times to chart.
+    if (stats.checks === stats.failed) return -1;
+    return stats.failed / stats.checks;
+  });
 
-/** Whether most regions agree on another value. */
-export function isOdd(
+/** Whether at least half of the regions share a different value. */
+export function differsFromMajority(
   value: string | null | undefined,
   values: (string | null | undefined)[],
 ): boolean {
-  const known = values.filter(Boolean);
+  const knownValues = values.filter(Boolean);
   return (
     Boolean(value) &&
-    [...group(known, String)].some(
-      ([other, same]) => other !== value && same.length * 2 >= known.length,
+    [...group(knownValues, String)].some(
+      ([other, occurrences]) => other !== value && occurrences.length * 2 >= knownValues.length,
     )
   );
 }

@@ -1,29 +1,30 @@
-// The ways to install an agent with a new enrolment token: one line, or by hand.
+// Agent installation instructions: a one-line command, and manual steps for each platform.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { MadeEnrollmentToken } from "../api/types";
 import { full } from "../time";
-import { Command } from "../parts/copyable-command";
+import { CopyableCommand } from "../parts/copyable-command";
 import { Tabs } from "../parts/form";
 
-const WAYS = [
+const INSTALL_METHODS = [
   ["deb", "Debian, Ubuntu"],
   ["rpm", "Fedora, RHEL"],
   ["container", "Container"],
   ["kubernetes", "Kubernetes"],
 ] as const;
-type Way = (typeof WAYS)[number][0];
 
-function commands(way: Way, token: string, region: string): string {
-  const enrol = `hyperverge-agent enroll ${token} --config /etc/hyperverge/agent.toml`;
-  if (way === "kubernetes") {
+type InstallMethod = (typeof INSTALL_METHODS)[number][0];
+
+function installCommands(method: InstallMethod, token: string, region: string): string {
+  const enrolCommand = `hyperverge-agent enroll ${token} --config /etc/hyperverge/agent.toml`;
+  if (method === "kubernetes") {
     const secret = `hyperverge-${region}`;
     return [
       `kubectl --namespace hyperverge create secret generic ${secret} --from-literal=token=${token}`,
       `helm upgrade hyperverge deploy/helm/hyperverge --namespace hyperverge --reuse-values --set agents.${region}.tokenSecret=${secret}`,
     ].join("\n");
   }
-  if (way === "container") {
+  if (method === "container") {
     return [
       "podman run --rm --volume hyperverge-agent:/var/lib/hyperverge-agent hyperverge-agent \\",
       `    enroll ${token} --config /etc/hyperverge/agent.toml`,
@@ -32,31 +33,40 @@ function commands(way: Way, token: string, region: string): string {
       "systemctl enable podman-restart",
     ].join("\n");
   }
-  const install =
-    way === "deb" ? "apt install ./hyperverge-agent_*.deb" : "dnf install ./hyperverge-agent-*.rpm";
+
+  const installPackage =
+    method === "deb"
+      ? "apt install ./hyperverge-agent_*.deb"
+      : "dnf install ./hyperverge-agent-*.rpm";
+
   return [
-    install,
-    `runuser -u hyperverge-agent -- ${enrol}`,
+    installPackage,
+    `runuser -u hyperverge-agent -- ${enrolCommand}`,
     "systemctl enable --now hyperverge-agent",
   ].join("\n");
 }
 
-export function Install({ made }: { made: MadeEnrollmentToken }): JSX.Element {
-  const [way, setWay] = useState<Way>("deb");
-  const { install_line: line, install_note: note, uses = 1 } = made;
+interface InstallInstructionsProps {
+  enrolment: MadeEnrollmentToken;
+}
+
+export function InstallInstructions({ enrolment }: InstallInstructionsProps): JSX.Element {
+  const [method, setMethod] = useState<InstallMethod>("deb");
+  const { install_line: installCommand, install_note: note, uses = 1 } = enrolment;
+
   return (
     <div class="install">
-      {line && (
+      {installCommand && (
         <>
           <p>
             Run this command as root on a Debian- or RPM-based host to install, enrol and start an
-            agent in <b>{made.region}</b>.
+            agent in <b>{enrolment.region}</b>.
           </p>
-          <Command text={line} />
+          <CopyableCommand text={installCommand} />
         </>
       )}
       {note && <p class="hint caution">{note}</p>}
-      {line && (
+      {installCommand && (
         <p class="hint">
           To let the agent check a private network, append <code>--allow 10.0.0.0/8</code> to the
           command.
@@ -64,21 +74,26 @@ export function Install({ made }: { made: MadeEnrollmentToken }): JSX.Element {
       )}
       <p class="hint">
         The token can enrol {uses === 1 ? "one agent" : `${uses} agents`} and expires on{" "}
-        {full(made.expires_at)}.
+        {full(enrolment.expires_at)}.
       </p>
-      <details open={!line}>
+      <details open={!installCommand}>
         <summary>Enrolment token and other installation methods</summary>
-        <Tabs label="Installation method" value={way} options={WAYS} choose={setWay} />
+        <Tabs
+          label="Installation method"
+          value={method}
+          options={INSTALL_METHODS}
+          choose={setMethod}
+        />
         <p class="hint">
           Run these commands{" "}
-          {way === "kubernetes"
+          {method === "kubernetes"
             ? "on a machine with access to the cluster"
             : "as root on the agent's host"}
           :
         </p>
-        <Command text={commands(way, made.token, made.region)} />
+        <CopyableCommand text={installCommands(method, enrolment.token, enrolment.region)} />
         <p class="hint">Enrolment token:</p>
-        <Command text={made.token} />
+        <CopyableCommand text={enrolment.token} />
       </details>
     </div>
   );

@@ -1,38 +1,40 @@
-// Renames a region, makes it private, or retires it.
+// The form for editing or deleting a region.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
-import { may } from "../api/me";
+import { hasRole } from "../api/me";
 import type { Region, RegionPatch } from "../api/types";
 import { Action, Form } from "../parts/form";
-import { CheckField, TextField } from "../parts/inputs";
+import { CheckboxField, TextField } from "../parts/inputs";
 import { TeamField } from "../parts/team-fields";
 import { did } from "../parts/undo";
 
-export function RegionForm({
-  region,
-  reload,
-}: {
+interface RegionFormProps {
   region: Region;
   reload: () => void;
-}): JSX.Element | null {
-  const [body, setBody] = useState<RegionPatch>({});
-  if (!may("admin")) return null;
-  const send = async (): Promise<void> => {
-    await api.PATCH("/regions/{id}", { ...byId(region.id), body });
+}
+
+export function RegionForm({ region, reload }: RegionFormProps): JSX.Element | null {
+  const [changes, setChanges] = useState<RegionPatch>({});
+  if (!hasRole("admin")) return null;
+
+  const handleSubmit = async (): Promise<void> => {
+    await api.PATCH("/regions/{id}", { ...byId(region.id), body: changes });
     did("Region saved.");
-    setBody({});
+    setChanges({});
     reload();
   };
-  const retire = async (): Promise<void> => {
+
+  const deleteRegion = async (): Promise<void> => {
     await api.DELETE("/regions/{id}", byId(region.id));
     reload();
   };
+
   return (
     <details>
       <summary>Edit {region.name}</summary>
       <div class="sunken">
-        <Form send={send} submit="Save" shown={["name"]}>
+        <Form send={handleSubmit} submit="Save" shown={["name"]}>
           {(problems) => (
             <>
               <TextField
@@ -40,19 +42,19 @@ export function RegionForm({
                 name="name"
                 problems={problems}
                 hint="If you rename the region, update any config files that use it."
-                value={body.name ?? region.name}
-                change={(name) => setBody({ ...body, name })}
+                value={changes.name ?? region.name}
+                change={(name) => setChanges({ ...changes, name })}
               />
-              <CheckField
+              <CheckboxField
                 label="Private region (only runs monitors that select it)"
-                value={body.private ?? region.private ?? false}
-                change={(isOn) => setBody({ ...body, private: isOn })}
+                value={changes.private ?? region.private ?? false}
+                change={(isChecked) => setChanges({ ...changes, private: isChecked })}
               />
-              {(body.private ?? region.private) && (
+              {(changes.private ?? region.private) && (
                 <TeamField
                   isShareable
-                  value={body.team ?? region.team}
-                  change={(team) => setBody({ ...body, team })}
+                  value={changes.team ?? region.team}
+                  change={(team) => setChanges({ ...changes, team })}
                 />
               )}
             </>
@@ -62,7 +64,7 @@ export function RegionForm({
           Before you delete a region, revoke its agents and remove it from all monitors. Its check
           results are kept.
         </p>
-        <Action sure={`Delete the region ${region.name}?`} act={retire}>
+        <Action sure={`Delete the region ${region.name}?`} act={deleteRegion}>
           Delete region
         </Action>
       </div>

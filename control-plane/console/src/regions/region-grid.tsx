@@ -1,53 +1,61 @@
-// Monitors by regions over a time range.
+// A grid that compares monitors across regions over a time range.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { titleOf } from "../api/board";
 import { now } from "../api/client";
 import type { MonitorComparison, RegionFigures } from "../api/types";
-import { MEASURES, type Measure, cellOf, changeNote, presentOf, standsOut } from "./grading";
-import { Comparison, Figure, GradeLegend } from "./comparison";
+import {
+  METRICS,
+  type Metric,
+  gradeRegion,
+  describeSlowdown,
+  currentProblem,
+  isAnomalous,
+} from "./grading";
+import { RegionComparison, GradedMetric, GradeLegend } from "./comparison";
 import { Glyph } from "../parts/glyph";
 import { Card, Scrolls } from "../parts/page";
 import { useNarrow } from "../parts/rows";
-import { type Range, rangeQuery } from "../charts/time-range";
+import { type TimeRange, rangeQuery } from "../charts/time-range";
 import { monitorHref, regionHref } from "../routes";
 import { plural } from "../time";
 
-/** With more, a table has narrow columns, and a phone first shows only the regions that stand out. */
-const FEW_REGIONS = 9;
+/** With more regions than this, columns are narrower and small screens hide healthy regions. */
+const DENSE_LAYOUT_THRESHOLD = 9;
 
-interface View {
-  measure: Measure;
-  range: Range;
+interface GridSettings {
+  metric: Metric;
+  range: TimeRange;
 }
 
-interface GridProps extends View {
+interface GridProps extends GridSettings {
   monitors: MonitorComparison[];
 }
 
 export function RegionGrid(): JSX.Element {
-  const Grid = useNarrow() ? Tiles : Table;
+  const Grid = useNarrow() ? MobileGrid : DesktopGrid;
   return (
-    <Comparison measures={MEASURES}>
-      {(monitors, measure, range) => (
+    <RegionComparison metrics={METRICS}>
+      {(monitors, metric, range) => (
         <Card>
-          <Grid monitors={monitors} measure={measure} range={range} />
-          <GradeLegend measure={measure} />
+          <Grid monitors={monitors} metric={metric} range={range} />
+          <GradeLegend metric={metric} />
         </Card>
       )}
-    </Comparison>
+    </RegionComparison>
   );
 }
 
-function Table({ monitors, measure, range }: GridProps): JSX.Element {
+function DesktopGrid({ monitors, metric, range }: GridProps): JSX.Element {
   const regions = [
     ...new Set(monitors.flatMap((monitor) => monitor.regions.map(({ region }) => region))),
   ].sort();
-  const look = regions.length > FEW_REGIONS ? "dense" : "roomy";
+  const variant = regions.length > DENSE_LAYOUT_THRESHOLD ? "dense" : "roomy";
+
   return (
     <Scrolls label="Monitors by region">
-      {look === "dense" && <DenseLegend />}
-      <table class={`compared ${look}`}>
+      {variant === "dense" && <DenseLegend />}
+      <table class={`compared ${variant}`}>
         <thead>
           <tr>
             <th>Monitor</th>
@@ -67,16 +75,16 @@ function Table({ monitors, measure, range }: GridProps): JSX.Element {
                 </a>
               </th>
               {regions.map((name) => {
-                const figures = monitor.regions.find(({ region }) => region === name);
+                const stats = monitor.regions.find(({ region }) => region === name);
                 return (
                   <td key={name}>
-                    {figures ? (
+                    {stats ? (
                       <Tile
                         monitor={monitor}
-                        figures={figures}
-                        measure={measure}
+                        stats={stats}
+                        metric={metric}
                         range={range}
-                        look={look}
+                        variant={variant}
                       />
                     ) : (
                       <small>–</small>
@@ -92,43 +100,46 @@ function Table({ monitors, measure, range }: GridProps): JSX.Element {
   );
 }
 
-/** On a phone the regions wrap, so that none is out of sight. */
-const Tiles = ({ monitors, ...view }: GridProps): JSX.Element => (
+/** Wraps the regions on small screens, to avoid horizontal scrolling. */
+const MobileGrid = ({ monitors, ...settings }: GridProps): JSX.Element => (
   <ul class="lines tiles" aria-label="Monitors by region">
     {monitors.map((monitor) => (
-      <MonitorTiles key={monitor.monitor_id} monitor={monitor} {...view} />
+      <MonitorTiles key={monitor.monitor_id} monitor={monitor} {...settings} />
     ))}
   </ul>
 );
 
 function MonitorTiles({
   monitor,
-  measure,
+  metric,
   range,
-}: View & { monitor: MonitorComparison }): JSX.Element {
+}: GridSettings & { monitor: MonitorComparison }): JSX.Element {
   const { regions } = monitor;
-  const [isWhole, setWhole] = useState(regions.length <= FEW_REGIONS);
-  const shown = regions.filter((one) => isWhole || standsOut(one, regions, measure));
+  const [isExpanded, setExpanded] = useState(regions.length <= DENSE_LAYOUT_THRESHOLD);
+  const visibleRegions = regions.filter(
+    (stats) => isExpanded || isAnomalous(stats, regions, metric),
+  );
+
   return (
     <li>
       <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}>
         <b>{titleOf(monitor.monitor_id, monitor.monitor)}</b>
       </a>
       <div>
-        {shown.map((figures) => (
+        {visibleRegions.map((stats) => (
           <Tile
-            key={figures.region}
+            key={stats.region}
             monitor={monitor}
-            figures={figures}
-            measure={measure}
+            stats={stats}
+            metric={metric}
             range={range}
-            look="named"
+            variant="named"
           />
         ))}
-        {shown.length < regions.length && (
-          <button type="button" class="link" onClick={() => setWhole(true)}>
-            {shown.length > 0
-              ? `Show ${plural(regions.length - shown.length, "more region")}`
+        {visibleRegions.length < regions.length && (
+          <button type="button" class="link" onClick={() => setExpanded(true)}>
+            {visibleRegions.length > 0
+              ? `Show ${plural(regions.length - visibleRegions.length, "more region")}`
               : `All regions are normal. Show all ${regions.length}`}
           </button>
         )}
@@ -137,62 +148,65 @@ function MonitorTiles({
   );
 }
 
-interface TileProps extends View {
+interface TileProps extends GridSettings {
   monitor: MonitorComparison;
-  figures: RegionFigures;
-  look: "named" | "roomy" | "dense";
+  stats: RegionFigures;
+  variant: "named" | "roomy" | "dense";
 }
 
-/** The ground shows the present, and the figure the range. Good figures must not hide that checks failed. */
-function Tile({ monitor, figures, measure, range, look }: TileProps): JSX.Element {
-  const present = presentOf(figures);
-  const cell = cellOf(figures, monitor.regions, measure);
-  const quantile = measure.startsWith("p") ? measure : null;
-  const failures =
-    figures.failed > 0 &&
-    figures.failed < figures.checks &&
-    `${figures.failed.toLocaleString()} failed`;
-  // Beside "Down now", a multiple or an end would be read as that of the outage.
-  const isSuperseded =
-    measure === "change" && (present?.state === "down" || present?.state === "unknown");
-  const change = measure === "change" && !isSuperseded && changeNote(figures, now());
-  // After the time of a slowdown, the failures would be read as its own.
+/** The background shows the current status, while the value covers the selected time range. */
+function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Element {
+  const problem = currentProblem(stats);
+  const cell = gradeRegion(stats, monitor.regions, metric);
+  const quantile = metric.startsWith("p") ? metric : null;
+  const failureText =
+    stats.failed > 0 && stats.failed < stats.checks && `${stats.failed.toLocaleString()} failed`;
+
+  // Hide slowdown details next to "Down now", where they would seem to describe the outage.
+  const hidesBaselineRatio =
+    metric === "change" && (problem?.state === "down" || problem?.state === "unknown");
+  const slowdownText = metric === "change" && !hidesBaselineRatio && describeSlowdown(stats, now());
+
+  // Make clear that the failure count covers the whole period, not just the slowdown.
   const note = [
-    change,
-    failures && (change && figures.slowdowns.length > 0 ? `${failures} in this period` : failures),
+    slowdownText,
+    failureText &&
+      (slowdownText && stats.slowdowns.length > 0 ? `${failureText} in this period` : failureText),
   ]
     .filter(Boolean)
     .join(", ");
-  const whole = `${figures.region}: ${[!isSuperseded && cell.text, note, present?.text.toLowerCase()].filter(Boolean).join(", ")}`;
-  const isDense = look === "dense";
+
+  const description = `${stats.region}: ${[!hidesBaselineRatio && cell.text, note, problem?.text.toLowerCase()].filter(Boolean).join(", ")}`;
+  const isDense = variant === "dense";
+
   return (
     <a
-      class={`tile ${present?.state ?? cell.grade}`}
+      class={`tile ${problem?.state ?? cell.grade}`}
       href={monitorHref(monitor.monitor_id, {
         ...rangeQuery(range),
-        focus: figures.region,
+        focus: stats.region,
         quantile,
       })}
-      title={whole}
-      aria-label={isDense ? whole : undefined}
+      title={description}
+      aria-label={isDense ? description : undefined}
     >
-      {look === "named" && <small>{figures.region}</small>}
-      {present && (
+      {variant === "named" && <small>{stats.region}</small>}
+      {problem && (
         <b>
-          <Glyph state={present.state} /> {!isDense && present.text}
+          <Glyph state={problem.state} /> {!isDense && problem.text}
         </b>
       )}
-      {!isSuperseded && (
-        <Figure
+      {!hidesBaselineRatio && (
+        <GradedMetric
           cell={
             isDense
               ? { ...cell, text: cell.grade === "none" ? "–" : cell.text.replace(" ms", "") }
               : cell
           }
-          measure={measure}
+          metric={metric}
         />
       )}
-      {isDense ? failures && <i class="dot failure-marks" /> : note && <small>{note}</small>}
+      {isDense ? failureText && <i class="dot failure-marks" /> : note && <small>{note}</small>}
     </a>
   );
 }

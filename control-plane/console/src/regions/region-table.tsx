@@ -1,10 +1,10 @@
-// The figures of one monitor in each region, for the whole range.
+// A table of one monitor's statistics by region.
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import type { RegionFigures, RegionSeries, SeenCertificate, SeriesPoint } from "../api/types";
-import { QUANTILES, isOdd } from "./grading";
-import { presentFigures } from "../dashboard/offline";
-import { useAgents, useOffline } from "../dashboard/fleet-status";
+import { QUANTILES, differsFromMajority } from "./grading";
+import { markOfflineStats } from "../dashboard/offline";
+import { useAgents, useOfflineRegions } from "../dashboard/fleet-status";
 import { regionHref } from "../routes";
 import { date, exactMillis, millis, percent, plural, span } from "../time";
 import { STATE } from "../words";
@@ -12,21 +12,22 @@ import { Glyph, toState } from "../parts/glyph";
 import { Scrolls } from "../parts/page";
 
 /** Enough of a fingerprint to tell certificates apart. */
-const FINGERPRINT_LETTERS = 8;
+const FINGERPRINT_PREFIX_LENGTH = 8;
 
-const identity = ({ certificate }: RegionFigures): string | undefined =>
+const certificateKey = ({ certificate }: RegionFigures): string | undefined =>
   certificate?.fingerprint ?? certificate?.expires_at;
 
-export function RegionTable({
-  figures,
-  series,
-}: {
-  figures: RegionFigures[];
+interface RegionTableProps {
+  stats: RegionFigures[];
   series: RegionSeries[];
-}): JSX.Element {
-  const [addresses, certificates] = [figures.map((one) => one.address), figures.map(identity)];
-  const offline = useOffline(useAgents());
+}
+
+export function RegionTable({ stats: regionStats, series }: RegionTableProps): JSX.Element {
+  const addresses = regionStats.map((stats) => stats.address);
+  const certificates = regionStats.map(certificateKey);
+  const offline = useOfflineRegions(useAgents());
   const hasCertificates = certificates.some(Boolean);
+
   return (
     <Scrolls label="Statistics by region">
       <table class="figures">
@@ -47,43 +48,44 @@ export function RegionTable({
           </tr>
         </thead>
         <tbody>
-          {presentFigures(figures, offline).map((one) => (
-            <tr key={one.region}>
+          {markOfflineStats(regionStats, offline).map((stats) => (
+            <tr key={stats.region}>
               <th scope="row">
-                <a href={regionHref(one.region)}>{one.region}</a>
+                <a href={regionHref(stats.region)}>{stats.region}</a>
               </th>
               <td class="now">
-                <Now figures={one} />
+                <CurrentStatus stats={stats} />
               </td>
               <td class="whole over-time">
                 <CheckStrip
-                  points={series.find(({ region }) => region === one.region)?.points ?? []}
+                  points={series.find(({ region }) => region === stats.region)?.points ?? []}
                 />
               </td>
               <td
                 class="number"
                 data-label="Availability"
-                title={`${one.failed} of ${plural(one.checks, "check")} failed`}
+                title={`${stats.failed} of ${plural(stats.checks, "check")} failed`}
               >
-                {percent(one.availability)}
+                {percent(stats.availability)}
               </td>
               {QUANTILES.map((quantile) => (
                 <td key={quantile} class="number" data-label={quantile}>
-                  {exactMillis(one[quantile]) || "–"}
+                  {exactMillis(stats[quantile]) || "–"}
                 </td>
               ))}
               <td class="number" data-label="Baseline">
-                {millis(one.band?.usual) || "–"}
+                {millis(stats.band?.usual) || "–"}
               </td>
               <td class="rest" data-label="IP address">
-                {one.address ?? "–"} {isOdd(one.address, addresses) && <Differs />}
+                {stats.address ?? "–"}{" "}
+                {differsFromMajority(stats.address, addresses) && <DiffersBadge />}
               </td>
               {hasCertificates && (
                 <td class="whole wraps" data-label="Certificate">
-                  {one.certificate ? (
+                  {stats.certificate ? (
                     <Certificate
-                      seen={one.certificate}
-                      differs={isOdd(identity(one), certificates)}
+                      certificate={stats.certificate}
+                      differs={differsFromMajority(certificateKey(stats), certificates)}
                     />
                   ) : (
                     "–"
@@ -98,28 +100,34 @@ export function RegionTable({
   );
 }
 
-const Differs = (): JSX.Element => <span class="badge degraded">differs</span>;
+const DiffersBadge = (): JSX.Element => <span class="badge degraded">differs</span>;
 
-/** The present state of a region, whatever the range. */
-export function Now({
-  figures: { state, checked_at, slowdowns, failing_unconfirmed },
-}: {
-  figures: RegionFigures;
-}): JSX.Element {
-  if (toState(state) === "unknown")
+interface CurrentStatusProps {
+  stats: RegionFigures;
+}
+
+/** A region's current status, regardless of the selected time range. */
+export function CurrentStatus({
+  stats: { state, checked_at, slowdowns, failing_unconfirmed },
+}: CurrentStatusProps): JSX.Element {
+  if (toState(state) === "unknown") {
     return (
       <>
         <Glyph state="unknown" /> No data
         {checked_at && ` for ${span(now() - Date.parse(checked_at))}`}
       </>
     );
-  if (failing_unconfirmed)
+  }
+  if (failing_unconfirmed) {
     return (
       <>
         <Glyph state="failing" /> {STATE.failing}
       </>
     );
+  }
+
   const isSlow = state === "up" && slowdowns.some((slowdown) => !slowdown.ended_at);
+
   return (
     <>
       <Glyph state={toState(state)} /> {STATE[toState(state)]}
@@ -128,21 +136,20 @@ export function Now({
   );
 }
 
-const Certificate = ({
-  seen,
-  differs,
-}: {
-  seen: SeenCertificate;
+interface CertificateProps {
+  certificate: SeenCertificate;
   differs: boolean;
-}): JSX.Element => (
+}
+
+const Certificate = ({ certificate, differs }: CertificateProps): JSX.Element => (
   <>
-    {Date.parse(seen.expires_at) < now() ? "expired" : "expires"} {date(seen.expires_at)}{" "}
-    {differs && <Differs />}
-    <small title={seen.fingerprint ?? undefined}>
+    {Date.parse(certificate.expires_at) < now() ? "expired" : "expires"}{" "}
+    {date(certificate.expires_at)} {differs && <DiffersBadge />}
+    <small title={certificate.fingerprint ?? undefined}>
       {[
-        seen.subject,
-        seen.issuer && `issued by ${seen.issuer}`,
-        seen.fingerprint?.slice(0, FINGERPRINT_LETTERS),
+        certificate.subject,
+        certificate.issuer && `issued by ${certificate.issuer}`,
+        certificate.fingerprint?.slice(0, FINGERPRINT_PREFIX_LENGTH),
       ]
         .filter(Boolean)
         .join(", ")}
@@ -150,27 +157,28 @@ const Certificate = ({
   </>
 );
 
-const HEIGHTS = { unknown: 1, up: 4, degraded: 9, down: 16 };
+const BAR_HEIGHTS = { unknown: 1, up: 4, degraded: 9, down: 16 };
 
-/** The worse a step, the higher its bar. */
+/** Draws one bar per interval. Taller bars indicate a worse status. */
 function CheckStrip({ points }: { points: SeriesPoint[] }): JSX.Element {
-  const failing = points.filter((point) => point.failed > 0).length;
-  const empty = points.filter((point) => point.checks === 0).length;
+  const failingCount = points.filter((point) => point.failed > 0).length;
+  const emptyCount = points.filter((point) => point.checks === 0).length;
+
   return (
     <svg
       class="strip"
-      viewBox={`0 0 ${points.length || 1} ${HEIGHTS.down}`}
+      viewBox={`0 0 ${points.length || 1} ${BAR_HEIGHTS.down}`}
       preserveAspectRatio="none"
       role="img"
-      aria-label={`${plural(points.length, "interval")}, ${failing} with failures, ${empty} without checks`}
+      aria-label={`${plural(points.length, "interval")}, ${failingCount} with failures, ${emptyCount} without checks`}
     >
-      {Object.entries(HEIGHTS).map(([state, height]) => (
+      {Object.entries(BAR_HEIGHTS).map(([state, height]) => (
         <path
           key={state}
           class={state}
           d={points
             .map((point, step) =>
-              point.state === state ? `M${step} ${HEIGHTS.down}v${-height}h1v${height}Z` : "",
+              point.state === state ? `M${step} ${BAR_HEIGHTS.down}v${-height}h1v${height}Z` : "",
             )
             .join("")}
         />

@@ -1,9 +1,13 @@
-// What a report contains, whether it is shown or mailed.
+// Fields shared by on-demand and scheduled reports.
 import type { JSX } from "preact";
-import { CheckField, TextField, ZoneField } from "../parts/inputs";
-import { type FieldsProps, type Selection, SelectionFields } from "../parts/monitor-selection";
+import { CheckboxField, TextField, TimeZoneField } from "../parts/inputs";
+import {
+  type FieldsProps,
+  type MonitorSelection,
+  SelectionFields,
+} from "../parts/monitor-selection";
 
-export interface Content extends Selection {
+export interface ReportContent extends MonitorSelection {
   title: string;
   group_by: string;
   time_zone: string;
@@ -12,25 +16,29 @@ export interface Content extends Selection {
 
 export const CONTENT_FIELDS = ["monitors", "labels", "title", "group_by", "time_zone"];
 
-/** The API has a default for each text that is left out. */
-export const optionalTexts = ({
+/** Omits blank fields so that the API applies its defaults. */
+export const omitBlankFields = ({
   title,
   group_by,
   time_zone,
-}: Content): Partial<Pick<Content, "title" | "group_by" | "time_zone">> => ({
+}: ReportContent): Partial<Pick<ReportContent, "title" | "group_by" | "time_zone">> => ({
   title: title.trim() || undefined,
   group_by: group_by.trim() || undefined,
   time_zone: time_zone.trim() || undefined,
 });
 
-export const ContentFields = ({ value, change, problems }: FieldsProps<Content>): JSX.Element => (
+export const ContentFields = ({
+  value,
+  change,
+  problems,
+}: FieldsProps<ReportContent>): JSX.Element => (
   <>
     <div class="field-row">
-      <ZoneField
+      <TimeZoneField
         label="Time zone"
         name="time_zone"
         problems={problems}
-        empty="UTC"
+        placeholder="UTC"
         value={value.time_zone}
         change={(time_zone) => change({ time_zone })}
       />
@@ -45,17 +53,17 @@ export const ContentFields = ({ value, change, problems }: FieldsProps<Content>)
         label="Group by"
         name="group_by"
         problems={problems}
-        empty="No groups"
+        placeholder="No groups"
         hint="A label, such as team."
         value={value.group_by}
         change={(group_by) => change({ group_by })}
       />
     </div>
     <SelectionFields problems={problems} value={value} change={change} />
-    <CheckField
+    <CheckboxField
       label="Customer-facing (hide URLs, failure reasons and internal names)"
       value={value.public}
-      change={(isOn) => change({ public: isOn })}
+      change={(isChecked) => change({ public: isChecked })}
     />
   </>
 );

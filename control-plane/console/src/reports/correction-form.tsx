@@ -1,62 +1,63 @@
-// Excludes a time from uptime, or adds an outage.
+// The form for correcting uptime by excluding a period or adding an outage.
 import type { JSX } from "preact";
 import { api, now } from "../api/client";
 import { defaultLabels, me } from "../api/me";
 import type { NewCorrection } from "../api/types";
 import { useDraft } from "../parts/use-draft";
 import { Form, Tabs } from "../parts/form";
-import { LOCAL_ZONE, TextField, TimeField, ZoneField } from "../parts/inputs";
+import { LOCAL_ZONE, TextField, TimeField, TimeZoneField } from "../parts/inputs";
 import { type Team, isTeamEditor } from "../auth/teams";
 import { utc } from "../time";
-import { instant, wallTime } from "../datetime-local";
-import { type Selection, SelectionFields } from "../parts/monitor-selection";
+import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
+import { type MonitorSelection, SelectionFields } from "../parts/monitor-selection";
 
-const KINDS = [
+const KIND_OPTIONS = [
   ["exclude", "Exclude a period"],
   ["outage", "Add an outage"],
 ] as const;
-const EFFECTS = {
+
+const KIND_HINTS = {
   exclude: "This period is excluded from uptime calculations.",
   outage: "This period counts as downtime, even if checks passed.",
 };
 
-export function CorrectionForm({
-  monitors,
-  team,
-  close,
-}: {
+interface CorrectionFormProps {
   monitors: string[];
   team?: Team;
   close: () => void;
-}): JSX.Element {
-  const [{ zone, ...draft }, change] = useDraft<NewCorrection & Selection & { zone: string }>(
-    () => {
-      const zone = utc.value ? "UTC" : LOCAL_ZONE;
-      return {
-        kind: "exclude",
-        monitors,
-        labels: team && isTeamEditor(me.value) ? { team } : defaultLabels(),
-        starts_at: "",
-        ends_at: wallTime(now(), zone),
-        reason: "",
-        zone,
-      };
-    },
-  );
-  const send = async (): Promise<void> => {
+}
+
+export function CorrectionForm({ monitors, team, close }: CorrectionFormProps): JSX.Element {
+  const [{ zone, ...draft }, change] = useDraft<
+    NewCorrection & MonitorSelection & { zone: string }
+  >(() => {
+    const zone = utc.value ? "UTC" : LOCAL_ZONE;
+    return {
+      kind: "exclude",
+      monitors,
+      labels: team && isTeamEditor(me.value) ? { team } : defaultLabels(),
+      starts_at: "",
+      ends_at: toDateTimeLocal(now(), zone),
+      reason: "",
+      zone,
+    };
+  });
+
+  const handleSubmit = async (): Promise<void> => {
     await api.POST("/corrections", {
       body: {
         ...draft,
-        starts_at: instant(draft.starts_at, null, zone),
-        ends_at: instant(draft.ends_at, null, zone),
+        starts_at: fromDateTimeLocal(draft.starts_at, null, zone),
+        ends_at: fromDateTimeLocal(draft.ends_at, null, zone),
       },
     });
     close();
   };
+
   return (
     <div class="sunken whole">
       <Form
-        send={send}
+        send={handleSubmit}
         submit="Create correction"
         cancel={close}
         shown={["monitors", "labels", "starts_at", "ends_at", "reason"]}
@@ -66,11 +67,11 @@ export function CorrectionForm({
             <Tabs
               label="Type"
               value={draft.kind}
-              options={KINDS}
+              options={KIND_OPTIONS}
               choose={(kind) => change({ kind })}
             />
             <p class="hint">
-              {EFFECTS[draft.kind]} Measured uptime is still shown next to the corrected value.
+              {KIND_HINTS[draft.kind]} Measured uptime is still shown next to the corrected value.
             </p>
             <SelectionFields required problems={problems} value={draft} change={change} />
             <div class="field-row">
@@ -88,7 +89,7 @@ export function CorrectionForm({
                 value={draft.ends_at}
                 change={(ends_at) => change({ ends_at })}
               />
-              <ZoneField
+              <TimeZoneField
                 label="Time zone"
                 name="zone"
                 value={zone}

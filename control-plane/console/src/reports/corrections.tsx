@@ -1,4 +1,4 @@
-// Corrections of uptime: all of them, and those of one monitor.
+// Lists uptime corrections, for the organisation or for one monitor.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
@@ -11,25 +11,22 @@ import { lazy } from "../parts/lazy";
 import { Card, Nothing } from "../parts/page";
 import type { Team } from "../auth/teams";
 import { full, plural, span } from "../time";
-import { selectionText } from "../parts/monitor-selection";
+import { describeSelection } from "../parts/monitor-selection";
 
 const CorrectionForm = lazy(async () => (await import("./correction-form")).CorrectionForm);
 
-const RELOAD_SECONDS = 15;
-/** A monitor's page folds a longer list. */
-const MAX_UNFOLDED = 3;
+const REFRESH_SECONDS = 15;
+/** Longer lists are collapsed by default on a monitor's page. */
+const MAX_EXPANDED_CORRECTIONS = 3;
 
-function CorrectionLine({
-  correction,
-  team,
-  reload,
-  children,
-}: {
+interface CorrectionRowProps {
   correction: CorrectedSpan;
   team?: Team;
   reload: () => void;
   children?: ComponentChildren;
-}): JSX.Element {
+}
+
+function CorrectionRow({ correction, team, reload, children }: CorrectionRowProps): JSX.Element {
   const { id, kind, starts_at, ends_at, reason } = correction;
   return (
     <li class="channel">
@@ -58,10 +55,11 @@ function CorrectionLine({
   );
 }
 
-export function Corrections(): JSX.Element {
+export function CorrectionList(): JSX.Element {
   const [cursor, setCursor] = useState<string>();
-  const { data, error, reload } = useLoad("/corrections", { query: { cursor } }, RELOAD_SECONDS);
+  const { data, error, reload } = useLoad("/corrections", { query: { cursor } }, REFRESH_SECONDS);
   const [isAdding, setAdding] = useState(false);
+
   return (
     <Card
       title="Corrections"
@@ -90,12 +88,17 @@ export function Corrections(): JSX.Element {
         </Nothing>
       )}
       <ul class="lines">
-        {data?.items.map((one) => (
-          <CorrectionLine key={one.id} correction={one} team={one.labels.team} reload={reload}>
+        {data?.items.map((correction) => (
+          <CorrectionRow
+            key={correction.id}
+            correction={correction}
+            team={correction.labels.team}
+            reload={reload}
+          >
             <small class="message">
-              {plural(one.monitor_count, "monitor")}: {selectionText(one)}
+              {plural(correction.monitor_count, "monitor")}: {describeSelection(correction)}
             </small>
-          </CorrectionLine>
+          </CorrectionRow>
         ))}
       </ul>
       <span class="inline">
@@ -118,26 +121,28 @@ export function Corrections(): JSX.Element {
   );
 }
 
+interface MonitorCorrectionsProps {
+  name: string;
+  team: Team;
+  corrections: CorrectedSpan[];
+  reload: () => void;
+}
+
 export function MonitorCorrections({
   name,
   team,
   corrections,
   reload,
-}: {
-  name: string;
-  team: Team;
-  corrections: CorrectedSpan[];
-  reload: () => void;
-}): JSX.Element {
+}: MonitorCorrectionsProps): JSX.Element {
   const [isAdding, setAdding] = useState(false);
   return (
     <div class="corrections">
       {corrections.length > 0 && (
-        <details open={corrections.length <= MAX_UNFOLDED}>
+        <details open={corrections.length <= MAX_EXPANDED_CORRECTIONS}>
           <summary>{plural(corrections.length, "correction")}</summary>
           <ul class="lines">
-            {corrections.map((one) => (
-              <CorrectionLine key={one.id} correction={one} reload={reload} />
+            {corrections.map((correction) => (
+              <CorrectionRow key={correction.id} correction={correction} reload={reload} />
             ))}
           </ul>
         </details>

@@ -1,22 +1,24 @@
-// The period of a report: a month, or whole days. Dates are calendar dates, so no time zone applies.
+// A report's period: a month or a range of calendar dates, independent of time zones.
 
 const DAY_MS = 86_400_000;
-/** The present month, and the year before it. */
-const MONTHS = 13;
+/** The current month and the previous twelve. */
+const RECENT_MONTH_COUNT = 13;
 
 export interface ReportPeriod {
-  /** Such as `2026-03`. Empty if the days apply. */
+  /** For example, `2026-03`. Empty for a custom date range. */
   month: string;
-  first: string;
-  /** It is part of the period. */
-  last: string;
+  startDate: string;
+  /** The end date, inclusive. */
+  endDate: string;
 }
 
-/** The months up to that of `today`, the newest first. */
+/** Returns the selectable months, starting with the current month. */
 export function recentMonths(today: string): string[] {
   const day = new Date(today);
-  return Array.from({ length: MONTHS }, (_, back) =>
-    new Date(Date.UTC(day.getUTCFullYear(), day.getUTCMonth() - back)).toISOString().slice(0, 7),
+  return Array.from({ length: RECENT_MONTH_COUNT }, (_, monthsAgo) =>
+    new Date(Date.UTC(day.getUTCFullYear(), day.getUTCMonth() - monthsAgo))
+      .toISOString()
+      .slice(0, 7),
   );
 }
 
@@ -27,15 +29,16 @@ export const monthName = (month: string): string =>
     timeZone: "UTC",
   });
 
-/** The API's `to` is the first day that is left out. */
-export function periodQuery({ month, first, last }: ReportPeriod): {
+/** Adds a day to the end date, because the API's `to` is exclusive. */
+export function periodQuery({ month, startDate, endDate }: ReportPeriod): {
   month?: string;
   from?: string;
   to?: string;
 } {
   if (month) return { month };
-  if (Number.isNaN(Date.parse(first) + Date.parse(last)))
+  if (Number.isNaN(Date.parse(startDate) + Date.parse(endDate))) {
     throw new Error("Enter a start date and an end date.");
-  if (last < first) throw new Error("The end date must not be before the start date.");
-  return { from: first, to: new Date(Date.parse(last) + DAY_MS).toISOString().slice(0, 10) };
+  }
+  if (endDate < startDate) throw new Error("The end date must not be before the start date.");
+  return { from: startDate, to: new Date(Date.parse(endDate) + DAY_MS).toISOString().slice(0, 10) };
 }

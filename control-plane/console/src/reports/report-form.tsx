@@ -1,50 +1,57 @@
-// Asks for a report. The address holds the choice, so that a link shows the same one.
+// The form for generating a report. Settings are kept in the URL, so that links can be shared.
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { now } from "../api/client";
-import { labelPair, labelTexts } from "../parts/picker-input";
+import { parseLabel, formatLabels } from "../parts/picker-input";
 import { useDraft } from "../parts/use-draft";
 import { Field, Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField } from "../parts/inputs";
 import { Card } from "../parts/page";
 import { narrow, query } from "../routes";
 import { utc } from "../time";
-import { wallTime } from "../datetime-local";
-import { CONTENT_FIELDS, type Content, ContentFields, optionalTexts } from "./content-fields";
+import { toDateTimeLocal } from "../datetime-local";
+import {
+  CONTENT_FIELDS,
+  type ReportContent,
+  ContentFields,
+  omitBlankFields,
+} from "./content-fields";
 import { type ReportPeriod, monthName, periodQuery, recentMonths } from "./period";
 import { type ReportPreview, ReportView, fetchPreview } from "./report-view";
 import type { FieldsProps } from "../parts/monitor-selection";
 
-type Choice = Content & ReportPeriod;
+type ReportSettings = ReportContent & ReportPeriod;
 
-const DAYS = [
-  ["Start date", "from", "first"],
-  ["End date", "to", "last"],
+const DATE_FIELDS = [
+  ["Start date", "from", "startDate"],
+  ["End date", "to", "endDate"],
 ] as const;
 
-const today = (): string => wallTime(now()).slice(0, 10);
+const today = (): string => toDateTimeLocal(now()).slice(0, 10);
 
-function choiceOf(address: URLSearchParams): Choice {
-  const list = (name: string): string[] => address.get(name)?.split(",") ?? [];
+function settingsFromQuery(params: URLSearchParams): ReportSettings {
+  const listParam = (name: string): string[] => params.get(name)?.split(",") ?? [];
   const [thisMonth, lastMonth = ""] = recentMonths(today());
+
   return {
-    month: address.get("month") ?? (address.has("first") ? "" : lastMonth),
-    first: address.get("first") ?? `${thisMonth}-01`,
-    last: address.get("last") ?? today(),
-    time_zone: address.get("time_zone") ?? (utc.value ? "UTC" : LOCAL_ZONE),
-    monitors: list("monitor"),
-    labels: Object.fromEntries(list("label").map(labelPair)),
-    group_by: address.get("group_by") ?? "",
-    title: address.get("title") ?? "",
-    public: address.get("public") === "true",
+    month: params.get("month") ?? (params.has("first") ? "" : lastMonth),
+    startDate: params.get("first") ?? `${thisMonth}-01`,
+    endDate: params.get("last") ?? today(),
+    time_zone: params.get("time_zone") ?? (utc.value ? "UTC" : LOCAL_ZONE),
+    monitors: listParam("monitor"),
+    labels: Object.fromEntries(listParam("label").map(parseLabel)),
+    group_by: params.get("group_by") ?? "",
+    title: params.get("title") ?? "",
+    public: params.get("public") === "true",
   };
 }
 
 function PeriodFields({ value, change, problems }: FieldsProps<ReportPeriod>): JSX.Element {
   const options = [...new Set([...recentMonths(today()), value.month, ""])];
-  const words = Object.fromEntries(
+  const monthLabels = Object.fromEntries(
     options.map((month) => [month, month ? monthName(month) : "Custom range"]),
   );
+
   return (
     <div class="field-row period">
       <SelectField
@@ -52,12 +59,12 @@ function PeriodFields({ value, change, problems }: FieldsProps<ReportPeriod>): J
         name="month"
         problems={problems}
         options={options}
-        words={words}
+        optionLabels={monthLabels}
         value={value.month}
         change={(month) => change({ month })}
       />
       {!value.month &&
-        DAYS.map(([label, name, key]) => (
+        DATE_FIELDS.map(([label, name, key]) => (
           <Field key={key} label={label} name={name} problems={problems}>
             <input
               type="date"
@@ -71,51 +78,60 @@ function PeriodFields({ value, change, problems }: FieldsProps<ReportPeriod>): J
 }
 
 export function ReportForm(): JSX.Element {
-  const [choice, change] = useDraft(() => choiceOf(query.value));
-  const [shown, setShown] = useState<{ choice: Choice; preview: ReportPreview }>();
+  const [settings, change] = useDraft(() => settingsFromQuery(query.value));
+  const [report, setReport] = useState<{ settings: ReportSettings; preview: ReportPreview }>();
   const root = useRef<HTMLDivElement>(null);
-  const send = async (): Promise<void> => {
-    const { month, first, last, title, group_by, time_zone } = choice;
-    const [monitor, label] = [choice.monitors.join(","), labelTexts(choice.labels).join(",")];
-    const asked = {
-      ...periodQuery(choice),
-      ...optionalTexts(choice),
+
+  const handleSubmit = async (): Promise<void> => {
+    const { month, startDate, endDate, title, group_by, time_zone } = settings;
+    const monitor = settings.monitors.join(",");
+    const label = formatLabels(settings.labels).join(",");
+    const reportQuery = {
+      ...periodQuery(settings),
+      ...omitBlankFields(settings),
       monitor: monitor || undefined,
       label: label || undefined,
-      public: choice.public,
+      public: settings.public,
     };
     narrow({
       month,
-      first: month ? "" : first,
-      last: month ? "" : last,
+      first: month ? "" : startDate,
+      last: month ? "" : endDate,
       time_zone: time_zone || "UTC",
       monitor,
       label,
       group_by,
       title,
-      public: choice.public ? "true" : "",
+      public: settings.public ? "true" : "",
     });
-    setShown({ choice, preview: await fetchPreview(asked) });
+    setReport({ settings, preview: await fetchPreview(reportQuery) });
   };
-  // A large report takes seconds, so only an address with a period asks for one at once.
+
+  // Large reports are slow, so only generate one automatically if the URL specifies a period.
   useEffect(() => {
-    if (query.value.has("month") || query.value.has("first"))
+    if (query.value.has("month") || query.value.has("first")) {
       root.current?.querySelector<HTMLElement>("[type=submit]")?.click();
+    }
   }, []);
+
   return (
     <div ref={root}>
       <Card>
-        <Form send={send} submit="Show report" shown={[...CONTENT_FIELDS, "month", "from", "to"]}>
+        <Form
+          send={handleSubmit}
+          submit="Show report"
+          shown={[...CONTENT_FIELDS, "month", "from", "to"]}
+        >
           {(problems) => (
             <>
-              <PeriodFields value={choice} change={change} problems={problems} />
-              <ContentFields value={choice} change={change} problems={problems} />
+              <PeriodFields value={settings} change={change} problems={problems} />
+              <ContentFields value={settings} change={change} problems={problems} />
             </>
           )}
         </Form>
       </Card>
-      {/* A change hides the report. Otherwise an internal one could be downloaded below "Customer-facing". */}
-      {shown?.choice === choice && <ReportView {...shown.preview} />}
+      {/* Hide an outdated report, so an internal report isn't mistaken for a customer-facing one. */}
+      {report?.settings === settings && <ReportView {...report.preview} />}
     </div>
   );
 }

@@ -1,17 +1,17 @@
-// A report as its recipients see it, and its files.
+// A report's preview and download buttons.
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import type { Params } from "../api/load";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { Action } from "../parts/form";
 import { Card, Nothing } from "../parts/page";
 import { save } from "../save";
 
-const TABLES = ["monitors", "labels", "regions", "objectives", "outages", "corrections"];
-const STYLE = /<style>(.*?)<\/style>/s;
-/** The layout of a longer page would block the console for seconds. */
-const MAX_SHOWN_CHARS = 3_000_000;
+const CSV_TABLES = ["monitors", "labels", "regions", "objectives", "outages", "corrections"];
+const STYLE_PATTERN = /<style>(.*?)<\/style>/s;
+/** Rendering a larger report would freeze the console for several seconds. */
+const MAX_PREVIEW_LENGTH = 3_000_000;
 
 type ReportQuery = NonNullable<Params<"/reports">["query"]>;
 
@@ -19,52 +19,54 @@ const fetchReport = (query: ReportQuery): Promise<Blob> =>
   answer(api.GET("/reports", { params: { query }, parseAs: "blob" }));
 
 export interface ReportPreview {
-  asked: ReportQuery;
-  page: string;
+  query: ReportQuery;
+  html: string;
   /** Set if a customer report has placeholder names such as "Service 1". */
   warning: string | null;
 }
 
-export async function fetchPreview(asked: ReportQuery): Promise<ReportPreview> {
+export async function fetchPreview(query: ReportQuery): Promise<ReportPreview> {
   const { data = "", response } = await api.GET("/reports", {
-    params: { query: { ...asked, format: "html" } },
+    params: { query: { ...query, format: "html" } },
     parseAs: "text",
   });
-  return { asked, page: data, warning: response.headers.get("hyperverge-warning") };
+  return { query, html: data, warning: response.headers.get("hyperverge-warning") };
 }
 
-function ReportFrame({ page }: { page: string }): JSX.Element {
+function ReportFrame({ html }: { html: string }): JSX.Element {
   const frame = useRef<HTMLIFrameElement>(null);
-  // The frame has the console's policy, which allows a constructed style sheet but no style element.
-  const paint = (): void => {
-    const view = frame.current?.contentDocument?.defaultView;
-    if (!view) return;
-    const sheet = new view.CSSStyleSheet();
-    sheet.replaceSync(STYLE.exec(page)?.[1] ?? "");
-    view.document.adoptedStyleSheets = [sheet];
+
+  // The iframe inherits a Content Security Policy that blocks `<style>`, so adopt a style sheet.
+  const applyStyles = (): void => {
+    const frameWindow = frame.current?.contentDocument?.defaultView;
+    if (!frameWindow) return;
+    const sheet = new frameWindow.CSSStyleSheet();
+    sheet.replaceSync(STYLE_PATTERN.exec(html)?.[1] ?? "");
+    frameWindow.document.adoptedStyleSheets = [sheet];
   };
+
   return (
     <iframe
       ref={frame}
       class="report"
       title="Report"
       sandbox="allow-same-origin"
-      srcdoc={page.replace(STYLE, "")}
-      onLoad={paint}
+      srcdoc={html.replace(STYLE_PATTERN, "")}
+      onLoad={applyStyles}
     />
   );
 }
 
-export function ReportView({ asked, page, warning }: ReportPreview): JSX.Element {
+export function ReportView({ query, html, warning }: ReportPreview): JSX.Element {
   const [table, setTable] = useState("monitors");
-  const stem = `report-${asked.month ?? asked.from}`;
-  const files = (
+  const fileStem = `report-${query.month ?? query.from}`;
+  const downloadButtons = (
     <span class="inline">
-      <Action act={async () => save(`${stem}.html`, page)}>HTML</Action>
-      <Action act={async () => save(`${stem}.json`, await fetchReport(asked))}>JSON</Action>
+      <Action act={async () => save(`${fileStem}.html`, html)}>HTML</Action>
+      <Action act={async () => save(`${fileStem}.json`, await fetchReport(query))}>JSON</Action>
       <Action
         act={async () =>
-          save(`${stem}-${table}.csv`, await fetchReport({ ...asked, format: "csv", table }))
+          save(`${fileStem}-${table}.csv`, await fetchReport({ ...query, format: "csv", table }))
         }
       >
         CSV
@@ -74,7 +76,7 @@ export function ReportView({ asked, page, warning }: ReportPreview): JSX.Element
         value={table}
         onChange={(event) => setTable(event.currentTarget.value)}
       >
-        {TABLES.map((name) => (
+        {CSV_TABLES.map((name) => (
           <option key={name} value={name}>
             Table: {name === "objectives" ? "SLOs" : name}
           </option>
@@ -82,19 +84,20 @@ export function ReportView({ asked, page, warning }: ReportPreview): JSX.Element
       </select>
     </span>
   );
+
   return (
-    <Card title={asked.public ? "Customer report" : "Internal report"} aside={files}>
+    <Card title={query.public ? "Customer report" : "Internal report"} aside={downloadButtons}>
       {warning && (
         <p class="hint caution report-warning" role="alert">
-          {sentence(warning)}
+          {formatError(warning)}
         </p>
       )}
-      {page.length > MAX_SHOWN_CHARS ? (
+      {html.length > MAX_PREVIEW_LENGTH ? (
         <Nothing loaded>
           This report is too large to preview. Download it, or choose fewer monitors.
         </Nothing>
       ) : (
-        <ReportFrame page={page} />
+        <ReportFrame html={html} />
       )}
     </Card>
   );

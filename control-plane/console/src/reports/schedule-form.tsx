@@ -1,51 +1,52 @@
-// Creates or changes a schedule that mails a report.
+// The form for creating or editing a scheduled email report.
 import type { JSX } from "preact";
 import { api, byId } from "../api/client";
 import { defaultLabels } from "../api/me";
 import { type NewReportSchedule, type ReportSchedule, calendarUnitValues } from "../api/types";
-import { mailAddresses } from "../parts/picker-input";
+import { parseEmailAddresses } from "../parts/picker-input";
 import { useDraft } from "../parts/use-draft";
 import { Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField, TextField } from "../parts/inputs";
-import { SourceNote } from "../settings/sources";
-import { CONTENT_FIELDS, ContentFields, optionalTexts } from "./content-fields";
+import { ManagedAsCodeNotice } from "../settings/sources";
+import { CONTENT_FIELDS, ContentFields, omitBlankFields } from "./content-fields";
 
-export function ScheduleForm({
-  stored,
-  close,
-}: {
-  stored?: ReportSchedule;
+interface ScheduleFormProps {
+  existing?: ReportSchedule;
   close: () => void;
-}): JSX.Element {
+}
+
+export function ScheduleForm({ existing, close }: ScheduleFormProps): JSX.Element {
   const [{ revision, ...draft }, change] = useDraft(() => ({
-    revision: stored?.revision,
-    name: stored?.name ?? "",
-    to: stored?.to.join(", ") ?? "",
-    every: stored?.every ?? "month",
-    time_zone: stored ? (stored.time_zone ?? "UTC") : LOCAL_ZONE,
-    title: stored?.title ?? "",
-    group_by: stored?.group_by ?? "",
-    monitors: stored?.monitors ?? [],
-    labels: stored?.labels ?? defaultLabels(),
-    public: stored?.public ?? false,
+    revision: existing?.revision,
+    name: existing?.name ?? "",
+    to: existing?.to.join(", ") ?? "",
+    every: existing?.every ?? "month",
+    time_zone: existing ? (existing.time_zone ?? "UTC") : LOCAL_ZONE,
+    title: existing?.title ?? "",
+    group_by: existing?.group_by ?? "",
+    monitors: existing?.monitors ?? [],
+    labels: existing?.labels ?? defaultLabels(),
+    public: existing?.public ?? false,
   }));
-  const send = async (): Promise<void> => {
+
+  const handleSubmit = async (): Promise<void> => {
     const body: NewReportSchedule = {
       ...draft,
-      ...optionalTexts(draft),
-      to: mailAddresses(draft.to),
+      ...omitBlankFields(draft),
+      to: parseEmailAddresses(draft.to),
     };
-    await (stored
-      ? api.PUT("/report-schedules/{id}", { ...byId(stored.id, revision), body })
+    await (existing
+      ? api.PUT("/report-schedules/{id}", { ...byId(existing.id, revision), body })
       : api.POST("/report-schedules", { body }));
     close();
   };
+
   return (
     <div class="sunken whole">
-      <SourceNote source={stored?.source} />
+      <ManagedAsCodeNotice source={existing?.source} />
       <Form
-        send={send}
-        submit={stored ? "Save" : "Create schedule"}
+        send={handleSubmit}
+        submit={existing ? "Save" : "Create schedule"}
         cancel={close}
         shown={[...CONTENT_FIELDS, "name", "to"]}
       >

@@ -1,4 +1,4 @@
-// The schedules that mail reports, each with its newest mails.
+// Lists scheduled reports, with the latest delivery status for each recipient.
 import { CalendarClock } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -6,51 +6,51 @@ import { api, byId } from "../api/client";
 import { useAll } from "../api/load";
 import { mayCreate, mayEdit } from "../api/me";
 import type { ReportMail, ReportSchedule } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing } from "../parts/page";
 import { full } from "../time";
 import type { State } from "../words";
 import { ScheduleForm } from "./schedule-form";
-import { selectionText } from "../parts/monitor-selection";
+import { describeSelection } from "../parts/monitor-selection";
 
-const RELOAD_SECONDS = 5;
+const REFRESH_SECONDS = 5;
 
-function outcome(mail: ReportMail | undefined): [State, string] {
-  if (!mail) return ["unknown", "nothing sent yet"];
-  if (mail.sent_at) return ["up", `sent ${full(mail.sent_at)}`];
-  if (!mail.next_at) return ["down", "delivery failed, no more retries"];
-  return mail.failure
-    ? ["degraded", `not sent, next attempt ${full(mail.next_at)}`]
+function deliveryStatus(email: ReportMail | undefined): [State, string] {
+  if (!email) return ["unknown", "nothing sent yet"];
+  if (email.sent_at) return ["up", `sent ${full(email.sent_at)}`];
+  if (!email.next_at) return ["down", "delivery failed, no more retries"];
+
+  return email.failure
+    ? ["degraded", `not sent, next attempt ${full(email.next_at)}`]
     : ["unknown", "queued"];
 }
 
-function Recipient({
-  address,
-  mail,
-}: {
+interface RecipientProps {
   address: string;
-  mail: ReportMail | undefined;
-}): JSX.Element {
-  const [state, text] = outcome(mail);
+  email: ReportMail | undefined;
+}
+
+function Recipient({ address, email }: RecipientProps): JSX.Element {
+  const [state, text] = deliveryStatus(email);
   return (
     <li>
       <Glyph state={state} /> {address} <small>{text}</small>{" "}
-      {mail?.failure && !mail.sent_at && <span class="rule">{sentence(mail.failure)}</span>}
+      {email?.failure && !email.sent_at && <span class="rule">{formatError(email.failure)}</span>}
     </li>
   );
 }
 
-function ScheduleLine({
-  schedule,
-  reload,
-}: {
+interface ScheduleRowProps {
   schedule: ReportSchedule;
   reload: () => void;
-}): JSX.Element {
+}
+
+function ScheduleRow({ schedule, reload }: ScheduleRowProps): JSX.Element {
   const [isEditing, setEditing] = useState(false);
   const { id, name, every, to, state } = schedule;
+
   return (
     <li id={id} class="channel resource">
       <span class="emblem">
@@ -59,19 +59,19 @@ function ScheduleLine({
       <span class="grow">
         <b>{name}</b> <small>{schedule.title}</small>
         <small class="message">
-          {schedule.public ? "Customer-facing" : "Internal"}: {selectionText(schedule)}
+          {schedule.public ? "Customer-facing" : "Internal"}: {describeSelection(schedule)}
         </small>
         <small class="message">
           Every {every} ({schedule.time_zone ?? "UTC"}), next on {full(state.next_at)}
         </small>
-        {state.warning && <span class="hint caution message">{sentence(state.warning)}</span>}
+        {state.warning && <span class="hint caution message">{formatError(state.warning)}</span>}
       </span>
       <ul class="grow">
         {to.map((address) => (
           <Recipient
             key={address}
             address={address}
-            mail={state.mails.find((mail) => mail.recipient === address)}
+            email={state.mails.find((email) => email.recipient === address)}
           />
         ))}
       </ul>
@@ -104,7 +104,7 @@ function ScheduleLine({
       )}
       {isEditing && (
         <ScheduleForm
-          stored={schedule}
+          existing={schedule}
           close={() => {
             setEditing(false);
             reload();
@@ -115,9 +115,10 @@ function ScheduleLine({
   );
 }
 
-export function Schedules(): JSX.Element {
-  const { data, error, reload } = useAll("/report-schedules", RELOAD_SECONDS);
+export function ScheduleList(): JSX.Element {
+  const { data, error, reload } = useAll("/report-schedules", REFRESH_SECONDS);
   const [isAdding, setAdding] = useState(false);
+
   return (
     <Card
       title="Schedules"
@@ -145,7 +146,7 @@ export function Schedules(): JSX.Element {
       )}
       <ul class="lines">
         {data?.map((schedule) => (
-          <ScheduleLine key={schedule.id} schedule={schedule} reload={reload} />
+          <ScheduleRow key={schedule.id} schedule={schedule} reload={reload} />
         ))}
       </ul>
     </Card>

@@ -1,39 +1,41 @@
-// The pages and sections of the manual, as Find searches them.
-import { MANUAL, type ManualPage } from "../manual/pages";
-import { type Entry, index } from "./rank";
+// Search entries for the manual's pages and sections.
+import { MANUAL_PAGES, type ManualPage } from "../manual/pages";
+import { type SearchEntry, indexEntry } from "./rank";
 
-/** Found by their titles alone, because they mention everything. */
-const BACKGROUND = /^\/manual($|\/(development|benchmarks|upgrades))/;
+/** Only the titles of these pages are indexed, because their text would match most queries. */
+const TITLE_ONLY_PAGES = /^\/manual($|\/(development|benchmarks|upgrades))/;
+
 const ABBREVIATIONS: Record<string, string[]> = {
   "single-sign-on": ["SSO", "OIDC", "OpenID Connect"],
   kubernetes: ["k8s"],
   commands: ["CLI"],
 };
 
-function entries(address: string, { title, headings, topics }: ManualPage): Entry[] {
-  const file = address.slice(address.lastIndexOf("/") + 1);
-  const page: Entry = {
+function manualPageEntries(path: string, { title, headings, topics }: ManualPage): SearchEntry[] {
+  const file = path.slice(path.lastIndexOf("/") + 1);
+  const page: SearchEntry = {
     kind: "Manual",
     name: title,
     aliases: [file],
     keywords: ABBREVIATIONS[file],
-    to: address,
+    to: path,
   };
-  if (BACKGROUND.test(address)) return [page];
+  if (TITLE_ONLY_PAGES.test(path)) return [page];
+
   return [
     { ...page, topics },
     ...headings.map(
-      ({ text, anchor }): Entry => ({
+      ({ text, anchor }): SearchEntry => ({
         kind: "Manual",
         name: text,
         note: title,
         isSection: true,
-        to: `${address}#${anchor}`,
+        to: `${path}#${anchor}`,
       }),
     ),
   ];
 }
 
-export const MANUAL_ENTRIES = [...MANUAL]
-  .flatMap(([address, page]) => (page.isSignpost ? [] : entries(address, page)))
-  .map(index);
+export const MANUAL_ENTRIES = [...MANUAL_PAGES]
+  .flatMap(([path, page]) => (page.isRedirectStub ? [] : manualPageEntries(path, page)))
+  .map(indexEntry);

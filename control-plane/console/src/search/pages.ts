@@ -1,10 +1,10 @@
-// The pages of the console, and the words that people type for them.
+// Search entries and keywords for the console's pages.
 import type { Role } from "../api/types";
 import { NAMES } from "../parts/channel-kinds";
-import { PLACES } from "../page-shortcuts";
-import type { Entry } from "./rank";
+import { PAGE_SHORTCUTS } from "../page-shortcuts";
+import type { SearchEntry } from "./rank";
 
-const KEYWORDS: Record<(typeof PLACES)[number][2], string> = {
+const KEYWORDS: Record<(typeof PAGE_SHORTCUTS)[number][2], string> = {
   "/": "monitor, check, checks, home, dashboard, overview, uptime, bulk edit",
   "/incidents":
     "incident, outage, outages, downtime, acknowledge, ack, post-mortem, postmortem, history",
@@ -20,8 +20,13 @@ const KEYWORDS: Record<(typeof PLACES)[number][2], string> = {
   "/manual": "help, docs, documentation, guide",
 };
 
-/** Pages that only Find and links lead to, with the role that they need. */
-const OTHERS: readonly (readonly [name: string, to: string, role: Role, keywords: string])[] = [
+/** Pages that aren't in the navigation bar, with the role required to open them. */
+const SECONDARY_PAGES: readonly (readonly [
+  name: string,
+  to: string,
+  role: Role,
+  keywords: string,
+])[] = [
   [
     "New monitor",
     "/monitors/new",
@@ -72,18 +77,20 @@ const OTHERS: readonly (readonly [name: string, to: string, role: Role, keywords
   ["Database", "/settings?part=disk", "admin", "disk, storage, retention"],
 ];
 
-const page = (name: string, to: string, keywords: string): Entry => ({
+const pageEntry = (name: string, path: string, keywords: string): SearchEntry => ({
   kind: "Page",
   name,
-  to,
+  to: path,
   keywords: keywords.split(", "),
 });
 
-export const MAIN_PAGES = PLACES.map(([, name, to]) => page(name, to, KEYWORDS[to]));
+export const MAIN_PAGES = PAGE_SHORTCUTS.map(([, name, path]) =>
+  pageEntry(name, path, KEYWORDS[path]),
+);
 
-export const pageEntries = (may: (role: Role) => boolean): Entry[] => [
+export const pageEntries = (hasRole: (role: Role) => boolean): SearchEntry[] => [
   ...MAIN_PAGES,
-  ...OTHERS.filter(([, , role]) => may(role)).map(([name, to, , keywords]) =>
-    page(name, to, keywords),
+  ...SECONDARY_PAGES.filter(([, , role]) => hasRole(role)).map(([name, path, , keywords]) =>
+    pageEntry(name, path, keywords),
   ),
 ];

@@ -1,8 +1,8 @@
-// Which entries match a typed text, best first.
+// Matches search entries against a query and ranks the results.
 import { ORDER, type State } from "../words";
 
-/** Among equal matches, an earlier kind comes first. */
-export const KINDS = [
+/** Listed in priority order, which breaks ties between equally good matches. */
+export const ENTRY_KINDS = [
   "Monitor",
   "Page",
   "Setting",
@@ -21,136 +21,164 @@ export const KINDS = [
   "Incident",
   "Manual",
 ] as const;
-export type Kind = (typeof KINDS)[number];
 
-export interface Entry {
-  kind: Kind;
+export type EntryKind = (typeof ENTRY_KINDS)[number];
+
+export interface SearchEntry {
+  kind: EntryKind;
   name: string;
-  /** Its address in the console. */
+  /** The console path that the result links to. */
   to: string;
-  /** Shown beside the name, and searched too. */
+  /** Secondary text, which is shown next to the name and is also searched. */
   note?: string;
-  /** Other names of the same thing. */
+  /** Alternative names, which rank as highly as `name`. */
   aliases?: readonly string[];
-  /** Words that people type for it. */
+  /** Related search terms, which are never displayed. */
   keywords?: readonly string[];
   state?: State;
-  /** Words of a page of the manual, most frequent first. */
+  /** For a manual page, its most common words in descending order of frequency. */
   topics?: string;
-  /** A heading of the manual. Its note is the title of its page. */
+  /** Whether this is a section of a manual page. If so, `note` is the page's title. */
   isSection?: boolean;
 }
 
-/** An entry with its texts in the form in which they are compared. */
-export interface Indexed {
-  entry: Entry;
+/** A search entry with its text normalised for matching. */
+export interface IndexedEntry {
+  entry: SearchEntry;
   names: string[];
   keywords: string[];
-  all: string;
+  searchText: string;
 }
 
-export interface Matches {
-  shown: Entry[];
-  /** How many more match. */
-  more: number;
-  /** Whether the first one has exactly this name. */
+export interface RankedResults {
+  results: SearchEntry[];
+  /** The number of matches omitted from `results`. */
+  hiddenCount: number;
+  /** Whether the top result's name equals the query. */
   isExact: boolean;
 }
 
-/** So that many monitors do not hide the one channel. */
-const MAX_OF_A_KIND = 6;
+/** Stops results of one kind, such as monitors, from crowding out the rest. */
+const MAX_RESULTS_PER_KIND = 6;
 const MAX_INCIDENTS = 3;
 
-/** `Orders API` and `orders-api` are the same name. */
-const plain = (text: string): string =>
+/** Ignores case and punctuation, so that `Orders API` matches `orders-api`. */
+const normalise = (text: string): string =>
   text
     .toLowerCase()
     .replace(/[\s._/:,()-]+/g, " ")
     .trim();
 
-export function index(entry: Entry): Indexed {
-  const names = [entry.name, ...(entry.aliases ?? [])].map(plain);
-  const keywords = (entry.keywords ?? []).map(plain);
+export function indexEntry(entry: SearchEntry): IndexedEntry {
+  const names = [entry.name, ...(entry.aliases ?? [])].map(normalise);
+  const keywords = (entry.keywords ?? []).map(normalise);
+
   return {
     entry,
     names,
     keywords,
-    all: ` ${[...names, ...keywords, plain(entry.note ?? entry.topics ?? "")].join(" ")}`,
+    searchText: ` ${[...names, ...keywords, normalise(entry.note ?? entry.topics ?? "")].join(" ")}`,
   };
 }
 
-/** The entry that has exactly this name. */
-export function named(entries: readonly Indexed[], typed: string): Entry | undefined {
-  const text = plain(typed);
+export function findByName(
+  entries: readonly IndexedEntry[],
+  query: string,
+): SearchEntry | undefined {
+  const text = normalise(query);
   return entries.find(({ names }) => names.includes(text))?.entry;
 }
 
-const EXACT = 0;
-/** Up to here, the name or a keyword matches. */
-const BY_NAME = 3;
-/** The manual explains things, so it follows them: its titles, then its headings, then its text. */
-const MANUAL = { title: 10, heading: 20, text: 30 };
+const EXACT_MATCH_DISTANCE = 0;
+/** A match on the name or a keyword has at most this distance. */
+const MAX_NAME_MATCH_DISTANCE = 3;
+/** Added to the distance of manual entries, so that documentation ranks below resources. */
+const MANUAL_PENALTIES = { title: 10, heading: 20, text: 30 };
 
-/** The lower, the better. Undefined if a word of `text` is missing. */
-function distance(
-  { entry, names, keywords, all }: Indexed,
+/** Scores a match, where lower is better. Returns undefined if the entry doesn't match. */
+function matchDistance(
+  { entry, names, keywords, searchText }: IndexedEntry,
   text: string,
   words: string[],
 ): number | undefined {
-  const isInText = words.every((word) => all.includes(word));
-  // "channel ops" finds the channel, but "channel" alone does not list them all.
-  const isWithKind = (): boolean =>
-    words.some((word) => all.includes(word)) &&
-    words.every((word) => all.includes(word) || entry.kind.toLowerCase().includes(word));
-  if (!isInText && !(words.length > 1 && isWithKind())) return undefined;
-  const far = [
+  const matchesAllWords = words.every((word) => searchText.includes(word));
+
+  // The kind can narrow a query, as in "channel ops", but doesn't count as a match on its own.
+  const matchesWithKind = (): boolean =>
+    words.some((word) => searchText.includes(word)) &&
+    words.every((word) => searchText.includes(word) || entry.kind.toLowerCase().includes(word));
+
+  if (!matchesAllWords && !(words.length > 1 && matchesWithKind())) return undefined;
+
+  // The conditions run from strongest to weakest, so the index of the first match is the score.
+  const distance = [
     names.includes(text),
     keywords.includes(text),
     names.some((name) => name.startsWith(text)),
     names.some((name) => words.every((word) => ` ${name}`.includes(` ${word}`))),
-    words.every((word) => all.includes(` ${word}`)),
+    words.every((word) => searchText.includes(` ${word}`)),
     true,
   ].indexOf(true);
-  if (entry.kind !== "Manual") return far;
-  const inName = words.filter((word) => names.some((name) => name.includes(word)));
-  if (entry.isSection) return inName.length > 0 ? MANUAL.heading + far : undefined;
-  if (far <= BY_NAME) return MANUAL.title + far;
-  const places = words.map((word) => all.indexOf(` ${word}`));
-  return places.includes(-1) && inName.length === 0 ? undefined : MANUAL.text + Math.max(...places);
+  if (entry.kind !== "Manual") return distance;
+
+  const wordsInName = words.filter((word) => names.some((name) => name.includes(word)));
+  if (entry.isSection) {
+    return wordsInName.length > 0 ? MANUAL_PENALTIES.heading + distance : undefined;
+  }
+  if (distance <= MAX_NAME_MATCH_DISTANCE) return MANUAL_PENALTIES.title + distance;
+
+  const wordPositions = words.map((word) => searchText.indexOf(` ${word}`));
+
+  return wordPositions.includes(-1) && wordsInName.length === 0
+    ? undefined
+    : MANUAL_PENALTIES.text + Math.max(...wordPositions);
 }
 
-const urgency = ({ state }: Entry): number => ORDER.indexOf(state ?? "up");
+const stateRank = ({ state }: SearchEntry): number => ORDER.indexOf(state ?? "up");
 
-/** Entries that are equal in all else keep their order. An address is listed once. */
-export function rank(entries: readonly Indexed[], typed: string): Matches {
-  const text = plain(typed);
+/** Returns the best matches first, without duplicate links. The sort is stable. */
+export function rankEntries(entries: readonly IndexedEntry[], query: string): RankedResults {
+  const text = normalise(query);
+  if (!text) return { results: [], hiddenCount: 0, isExact: false };
+
   const words = text.split(" ");
-  const found: { entry: Entry; far: number; kind: number }[] = [];
-  for (const one of text ? entries : []) {
-    const far = distance(one, text, words);
-    if (far !== undefined)
-      found.push({ entry: one.entry, far, kind: KINDS.indexOf(one.entry.kind) });
+  const matches: { entry: SearchEntry; distance: number; kind: number }[] = [];
+  for (const candidate of entries) {
+    const distance = matchDistance(candidate, text, words);
+    if (distance !== undefined) {
+      matches.push({
+        entry: candidate.entry,
+        distance,
+        kind: ENTRY_KINDS.indexOf(candidate.entry.kind),
+      });
+    }
   }
-  found.sort(
+
+  matches.sort(
     (a, b) =>
-      a.far - b.far ||
+      a.distance - b.distance ||
       a.kind - b.kind ||
-      urgency(a.entry) - urgency(b.entry) ||
+      stateRank(a.entry) - stateRank(b.entry) ||
       a.entry.name.length - b.entry.name.length,
   );
-  const shown: Entry[] = [];
-  const seen = new Set<string>();
-  const counts = new Map<Kind, number>();
-  for (const { entry } of found) {
-    if (seen.has(entry.to)) continue;
-    seen.add(entry.to);
-    const count = (counts.get(entry.kind) ?? 0) + 1;
-    counts.set(entry.kind, count);
-    if (count <= (entry.kind === "Incident" ? MAX_INCIDENTS : MAX_OF_A_KIND)) shown.push(entry);
+
+  const results: SearchEntry[] = [];
+  const seenPaths = new Set<string>();
+  const countByKind = new Map<EntryKind, number>();
+  for (const { entry } of matches) {
+    if (seenPaths.has(entry.to)) continue;
+    seenPaths.add(entry.to);
+
+    const count = (countByKind.get(entry.kind) ?? 0) + 1;
+    countByKind.set(entry.kind, count);
+    if (count <= (entry.kind === "Incident" ? MAX_INCIDENTS : MAX_RESULTS_PER_KIND)) {
+      results.push(entry);
+    }
   }
+
   return {
-    shown,
-    more: seen.size - shown.length,
-    isExact: found[0]?.far === EXACT && found[0].entry.kind !== "Incident",
+    results,
+    hiddenCount: seenPaths.size - results.length,
+    isExact: matches[0]?.distance === EXACT_MATCH_DISTANCE && matches[0].entry.kind !== "Incident",
   };
 }

@@ -1,15 +1,15 @@
-// The resources that Find searches. Each list loads by itself, so a long or failing one delays no other.
+// Loads searchable resources. Lists load independently, so a slow list doesn't delay the others.
 import { answer, api } from "../api/client";
 import { type Loaded, all, useRead } from "../api/load";
-import { may } from "../api/me";
+import { hasRole } from "../api/me";
 import type { BoardItem, Incident, Role } from "../api/types";
 import { incidentBadge, incidentState } from "../incidents/summary";
 import { NAMES } from "../parts/channel-kinds";
 import { shownState, toState } from "../parts/glyph";
 import { full } from "../time";
-import { type Entry, type Indexed, type Kind, index } from "./rank";
+import { type SearchEntry, type IndexedEntry, type EntryKind, indexEntry } from "./rank";
 
-/** Of the open incidents, and of the newest ones. Older ones are found through their monitor. */
+/** The limit per request. Users can find older incidents by searching for the monitor's name. */
 const MAX_INCIDENTS = 200;
 
 const monitorEntry = ({
@@ -20,7 +20,7 @@ const monitorEntry = ({
   verdict,
   enabled,
   failing_unconfirmed,
-}: BoardItem): Entry => ({
+}: BoardItem): SearchEntry => ({
   kind: "Monitor",
   name: title ?? name,
   aliases: [name],
@@ -29,36 +29,39 @@ const monitorEntry = ({
   state: shownState(toState(verdict, enabled), failing_unconfirmed),
 });
 
-/** The board changes every few seconds, and most of its items stay. */
-const indexed = new WeakMap<BoardItem, Indexed>();
+/** Avoids indexing unchanged monitors again each time the dashboard refreshes. */
+const monitorIndexCache = new WeakMap<BoardItem, IndexedEntry>();
 
-export function indexMonitor(item: BoardItem): Indexed {
-  const known = indexed.get(item) ?? index(monitorEntry(item));
-  indexed.set(item, known);
-  return known;
+export function indexMonitor(item: BoardItem): IndexedEntry {
+  const entry = monitorIndexCache.get(item) ?? indexEntry(monitorEntry(item));
+  monitorIndexCache.set(item, entry);
+  return entry;
 }
 
-const incidentEntry = (one: Incident): Entry => ({
+const incidentEntry = (incident: Incident): SearchEntry => ({
   kind: "Incident",
-  name: one.subject.name,
-  note: `${incidentBadge(one)}, started ${full(one.started_at)}`,
-  to: `/incidents/${one.id}`,
-  state: incidentState(one),
+  name: incident.subject.name,
+  note: `${incidentBadge(incident)}, started ${full(incident.started_at)}`,
+  to: `/incidents/${incident.id}`,
+  state: incidentState(incident),
 });
 
-async function incidents(query: { state?: "unresolved"; monitor?: string }): Promise<Entry[]> {
+async function fetchIncidentEntries(query: {
+  state?: "unresolved";
+  monitor?: string;
+}): Promise<SearchEntry[]> {
   return (
     await answer(api.GET("/incidents", { params: { query: { ...query, limit: MAX_INCIDENTS } } }))
   ).items.map(incidentEntry);
 }
 
-/** A row of a list page. */
-const row = (
-  kind: Kind,
+/** Creates an entry that links to the resource's row on a list page. */
+const resourceEntry = (
+  kind: EntryKind,
   page: string,
   { id, name, title }: { id: string; name: string; title?: string | null },
   note?: string,
-): Entry => ({
+): SearchEntry => ({
   kind,
   name: title || name,
   aliases: [name],
@@ -66,30 +69,37 @@ const row = (
   to: `${page}#${id}`,
 });
 
-const isOpen = ({ state }: { state: string }): boolean => state !== "expired";
+const isUnexpired = ({ state }: { state: string }): boolean => state !== "expired";
 
-const LISTS: readonly (readonly [name: string, role: Role, read: () => Promise<Entry[]>])[] = [
-  ["open incidents", "viewer", () => incidents({ state: "unresolved" })],
-  ["incidents", "viewer", () => incidents({})],
+const RESOURCE_LOADERS: readonly (readonly [
+  name: string,
+  role: Role,
+  read: () => Promise<SearchEntry[]>,
+])[] = [
+  ["open incidents", "viewer", () => fetchIncidentEntries({ state: "unresolved" })],
+  ["incidents", "viewer", () => fetchIncidentEntries({})],
   [
     "channels",
     "viewer",
     async () =>
-      (await all("/channels")).map((one) => row("Channel", "/notifications", one, NAMES[one.kind])),
+      (await all("/channels")).map((channel) =>
+        resourceEntry("Channel", "/notifications", channel, NAMES[channel.kind]),
+      ),
   ],
   [
     "routes",
     "viewer",
-    async () => (await all("/routes")).map((one) => row("Route", "/notifications", one)),
+    async () =>
+      (await all("/routes")).map((route) => resourceEntry("Route", "/notifications", route)),
   ],
   [
     "silences",
     "viewer",
     async () =>
       (await all("/silences"))
-        .filter(isOpen)
+        .filter(isUnexpired)
         .map(({ id, comment, matchers }) =>
-          row(
+          resourceEntry(
             "Silence",
             "/maintenance",
             { id, name: comment || "Silence" },
@@ -102,35 +112,39 @@ const LISTS: readonly (readonly [name: string, role: Role, read: () => Promise<E
     "viewer",
     async () =>
       (await all("/maintenance-windows"))
-        .filter(isOpen)
-        .map((one) => row("Maintenance window", "/maintenance", one)),
+        .filter(isUnexpired)
+        .map((maintenance) => resourceEntry("Maintenance window", "/maintenance", maintenance)),
   ],
   [
     "status pages",
     "viewer",
-    async () => (await all("/status-pages")).map((one) => row("Status page", "/status-pages", one)),
+    async () =>
+      (await all("/status-pages")).map((page) =>
+        resourceEntry("Status page", "/status-pages", page),
+      ),
   ],
-  // The page shows only its first rows, so the address filters it.
+  // The SLO page truncates long lists, so the link includes a filter.
   [
     "SLOs",
     "viewer",
     async () =>
-      (await all("/objectives")).map((one) =>
-        row("SLO", `/objectives?text=${encodeURIComponent(one.name)}`, one),
+      (await all("/objectives")).map((objective) =>
+        resourceEntry("SLO", `/objectives?text=${encodeURIComponent(objective.name)}`, objective),
       ),
   ],
   [
     "report schedules",
     "viewer",
     async () =>
-      (await all("/report-schedules")).map((one) =>
-        row("Report schedule", "/reports?part=schedules", one),
+      (await all("/report-schedules")).map((schedule) =>
+        resourceEntry("Report schedule", "/reports?part=schedules", schedule),
       ),
   ],
   [
     "secrets",
     "viewer",
-    async () => (await all("/secrets")).map((one) => row("Secret", "/secrets", one)),
+    async () =>
+      (await all("/secrets")).map((secret) => resourceEntry("Secret", "/secrets", secret)),
   ],
   [
     "regions",
@@ -147,7 +161,7 @@ const LISTS: readonly (readonly [name: string, role: Role, read: () => Promise<E
     "viewer",
     async () =>
       (await all("/agents", { state: "enrolled,quarantined" })).map(({ id, host_name, region }) =>
-        row("Agent", "/regions?view=agents", { id, name: host_name }, region),
+        resourceEntry("Agent", "/regions?view=agents", { id, name: host_name }, region),
       ),
   ],
   [
@@ -155,45 +169,55 @@ const LISTS: readonly (readonly [name: string, role: Role, read: () => Promise<E
     "admin",
     async () =>
       (await answer(api.GET("/people"))).items.map(({ id, email, role }) =>
-        row("User", "/settings?part=people", { id, name: email }, role),
+        resourceEntry("User", "/settings?part=people", { id, name: email }, role),
       ),
   ],
   [
     "API tokens",
     "admin",
     async () =>
-      (await answer(api.GET("/api-tokens"))).items.map((one) =>
-        row("API token", "/settings?part=tokens", one, one.person ?? undefined),
+      (await answer(api.GET("/api-tokens"))).items.map((token) =>
+        resourceEntry("API token", "/settings?part=tokens", token, token.person ?? undefined),
       ),
   ],
 ];
 
-export interface List {
+export interface ResourceList {
   name: string;
-  entries: Indexed[];
+  entries: IndexedEntry[];
   isLoading: boolean;
   error: string;
 }
 
-const list = (name: string, isAsked: boolean, { data, error }: Loaded<Indexed[]>): List => ({
+const toResourceList = (
+  name: string,
+  isRequested: boolean,
+  { data, error }: Loaded<IndexedEntry[]>,
+): ResourceList => ({
   name,
   entries: data ?? [],
-  isLoading: isAsked && !data && !error,
+  isLoading: isRequested && !data && !error,
   error,
 });
 
-function useList(name: string, key: string | null, read: () => Promise<Entry[]>): List {
-  return list(
+function useResourceList(
+  name: string,
+  key: string | null,
+  fetchEntries: () => Promise<SearchEntry[]>,
+): ResourceList {
+  return toResourceList(
     name,
     key !== null,
-    useRead(key, async () => (await read()).map(index)),
+    useRead(key, async () => (await fetchEntries()).map(indexEntry)),
   );
 }
 
-/** The lists that the person's role may read. Nothing loads until `isWanted`. */
-export const useLists = (isWanted: boolean): List[] =>
-  // The table is constant, so the hooks keep their order
-  LISTS.map(([name, role, read]) => useList(name, isWanted && may(role) ? name : null, read));
+/** Loads every list that the user's role can read, once `isEnabled` is true. */
+export const useResourceLists = (isEnabled: boolean): ResourceList[] =>
+  // Calling hooks in a loop is safe here because the array never changes.
+  RESOURCE_LOADERS.map(([name, role, fetchEntries]) =>
+    useResourceList(name, isEnabled && hasRole(role) ? name : null, fetchEntries),
+  );
 
-export const useIncidentsOf = (monitor: string | undefined): List =>
-  useList("older incidents", monitor ?? null, () => incidents({ monitor }));
+export const useMonitorIncidents = (monitor: string | undefined): ResourceList =>
+  useResourceList("older incidents", monitor ?? null, () => fetchIncidentEntries({ monitor }));

@@ -1,51 +1,70 @@
-// What Find lists for a text. Without one: the main pages, and the monitors that are not well.
+// The search dialog's results. An empty query lists the main pages and any unhealthy monitors.
 import type { JSX } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { live, silentSince } from "../api/board";
-import { may, mayCreate, mayEdit, me } from "../api/me";
+import { hasRole, mayCreate, mayEdit, me } from "../api/me";
 import { kindValues } from "../api/types";
-import { sentence } from "../errors";
+import { formatError } from "../errors";
 import { Glyph } from "../parts/glyph";
 import { href, path, query } from "../routes";
 import { ORDER } from "../words";
-import { type List, indexMonitor, useIncidentsOf, useLists } from "./resources";
+import {
+  type ResourceList,
+  indexMonitor,
+  useMonitorIncidents,
+  useResourceLists,
+} from "./resources";
 import { MANUAL_ENTRIES } from "./manual";
 import { MAIN_PAGES, pageEntries } from "./pages";
-import { type Entry, type Indexed, type Matches, index, named, rank } from "./rank";
+import {
+  type SearchEntry,
+  type IndexedEntry,
+  type RankedResults,
+  indexEntry,
+  findByName,
+  rankEntries,
+} from "./rank";
 import { type MonitorForm, newMonitorForm, settingEntries } from "./settings";
 
-export interface ResultsProps {
+export interface SearchResultsProps {
   input: HTMLInputElement;
   text: string;
-  /** Enter was pressed. It waits for the lists that could have a better match. */
-  isEntered: boolean;
-  open: (to: string) => void;
+  /**
+   * Whether Enter was pressed. Unless the match is exact, navigation waits for all lists to load.
+   */
+  isSubmitted: boolean;
+  onNavigate: (to: string) => void;
 }
 
-const MAX_UNWELL = 6;
-const LIST = "find-results";
+const MAX_UNHEALTHY_MONITORS = 6;
+const LISTBOX_ID = "find-results";
 
-function overview(monitors: Indexed[]): Matches {
-  const unwell = ORDER.filter((state) => state !== "up" && state !== "paused").flatMap((state) =>
+function defaultResults(monitors: IndexedEntry[]): RankedResults {
+  const unhealthy = ORDER.filter((state) => state !== "up" && state !== "paused").flatMap((state) =>
     monitors.filter(({ entry }) => entry.state === state),
   );
   return {
-    shown: [...MAIN_PAGES, ...unwell.slice(0, MAX_UNWELL).map(({ entry }) => entry)],
-    more: 0,
+    results: [
+      ...MAIN_PAGES,
+      ...unhealthy.slice(0, MAX_UNHEALTHY_MONITORS).map(({ entry }) => entry),
+    ],
+    hiddenCount: 0,
     isExact: true,
   };
 }
 
-const mayOpen: typeof may = (role) => (role === "editor" ? mayCreate() : may(role));
+const mayOpen: typeof hasRole = (role) => (role === "editor" ? mayCreate() : hasRole(role));
 
 function currentMonitorForm(): MonitorForm | undefined {
   const id = /^\/monitors\/([^/]+)/.exec(path.value)?.[1] ?? "";
   const monitor = live.value?.items.get(id === "new" ? (query.value.get("clone") ?? "") : id);
   const kind =
     kindValues.find((value) => value === (monitor?.kind ?? query.value.get("kind"))) ?? "http";
+
   // Keep the query, so that the form keeps what has been typed into it.
   if (id === "new") return { ...newMonitorForm(kind), path: path.value + location.search };
   if (!mayEdit(monitor?.labels.team)) return undefined;
+
   return (
     monitor && {
       kind,
@@ -55,111 +74,123 @@ function currentMonitorForm(): MonitorForm | undefined {
   );
 }
 
-function useMatches(text: string): Matches & { lists: List[] } {
+function useSearchResults(text: string): RankedResults & { lists: ResourceList[] } {
   const board = live.value;
   const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(indexMonitor), [board]);
   const pages = useMemo(
-    () => [...pageEntries(mayOpen), ...settingEntries(mayOpen, currentMonitorForm())].map(index),
+    () =>
+      [...pageEntries(mayOpen), ...settingEntries(mayOpen, currentMonitorForm())].map(indexEntry),
     [me.value, board],
   );
-  const isMissing = !board && silentSince.value !== null;
+
+  const isUnreachable = !board && silentSince.value !== null;
   const lists = [
     {
       name: "monitors",
       entries: monitors,
-      isLoading: !board && !isMissing,
-      error: isMissing ? "the control plane is unreachable" : "",
+      isLoading: !board && !isUnreachable,
+      error: isUnreachable ? "the control plane is unreachable" : "",
     },
-    ...useLists(text !== ""),
-    useIncidentsOf(named(monitors, text)?.aliases?.[0]),
+    ...useResourceLists(text !== ""),
+    useMonitorIncidents(findByName(monitors, text)?.aliases?.[0]),
   ];
-  if (text === "") return { ...overview(monitors), lists: [] };
+  if (text === "") return { ...defaultResults(monitors), lists: [] };
+
   return {
-    ...rank([...lists.flatMap(({ entries }) => entries), ...pages, ...MANUAL_ENTRIES], text),
+    ...rankEntries([...lists.flatMap(({ entries }) => entries), ...pages, ...MANUAL_ENTRIES], text),
     lists,
   };
 }
 
-export function Results({ input, text, isEntered, open }: ResultsProps): JSX.Element {
-  const { shown, more, isExact, lists } = useMatches(text);
-  // By its address, because a list that arrives changes the places.
-  const [moved, setMoved] = useState({ text, to: "" });
-  const movedTo = moved.text === text ? shown.findIndex(({ to }) => to === moved.to) : -1;
-  const at = Math.max(0, movedTo);
-  const chosen = shown[at]?.to;
-  // The role decides which lists load.
+export function SearchResults({
+  input,
+  text,
+  isSubmitted,
+  onNavigate,
+}: SearchResultsProps): JSX.Element {
+  const { results, hiddenCount, isExact, lists } = useSearchResults(text);
+
+  // Track the selection by path, because indexes shift as more results load.
+  const [selection, setSelection] = useState({ text, to: "" });
+
+  const selectionIndex =
+    selection.text === text ? results.findIndex(({ to }) => to === selection.to) : -1;
+  const activeIndex = Math.max(0, selectionIndex);
+  const activePath = results[activeIndex]?.to;
+
+  // No list starts loading until the user's role is known.
   const isLoading = !me.value || lists.some((list) => list.isLoading);
+
   useLayoutEffect(() => {
-    if (isEntered && chosen && (isExact || movedTo >= 0 || !isLoading)) open(chosen);
-    const move = (event: KeyboardEvent): void => {
+    if (isSubmitted && activePath && (isExact || selectionIndex >= 0 || !isLoading)) {
+      onNavigate(activePath);
+    }
+
+    const handleKeyDown = (event: KeyboardEvent): void => {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
       if (!step) return;
       event.preventDefault();
-      setMoved({ text, to: shown.at((at + step) % shown.length)?.to ?? "" });
+      setSelection({ text, to: results.at((activeIndex + step) % results.length)?.to ?? "" });
     };
-    input.addEventListener("keydown", move);
-    return () => input.removeEventListener("keydown", move);
+
+    input.addEventListener("keydown", handleKeyDown);
+    return () => input.removeEventListener("keydown", handleKeyDown);
   });
+
   useLayoutEffect(() => {
-    const option = chosen ? document.getElementById(`${LIST}-${at}`) : null;
+    const option = activePath ? document.getElementById(`${LISTBOX_ID}-${activeIndex}`) : null;
     option?.scrollIntoView({ block: "nearest" });
-    const roles = {
+
+    const ariaAttributes = {
       role: "combobox",
-      "aria-controls": LIST,
+      "aria-controls": LISTBOX_ID,
       "aria-expanded": String(Boolean(option)),
       "aria-activedescendant": option?.id ?? "",
     };
-    for (const [name, value] of Object.entries(roles)) input.setAttribute(name, value);
-  }, [input, chosen, at]);
+    for (const [name, value] of Object.entries(ariaAttributes)) input.setAttribute(name, value);
+  }, [input, activePath, activeIndex]);
+
   return (
     <>
-      <div id={LIST} role="listbox" aria-label="Results" hidden={shown.length === 0}>
-        {shown.map((entry, place) => (
-          <Option
+      <div id={LISTBOX_ID} role="listbox" aria-label="Results" hidden={results.length === 0}>
+        {results.map((entry, index) => (
+          <ResultOption
             key={entry.to}
-            id={`${LIST}-${place}`}
+            id={`${LISTBOX_ID}-${index}`}
             entry={entry}
-            isChosen={place === at}
-            open={open}
+            isActive={index === activeIndex}
+            onNavigate={onNavigate}
           />
         ))}
       </div>
-      <Failures lists={lists.filter(({ error }) => error)} />
-      <p role="status">
-        {isLoading
-          ? "Searching…"
-          : shown.length === 0
-            ? "No results."
-            : more > 0 && `${more} more not shown. Keep typing to narrow the results.`}
-      </p>
+      <LoadErrors lists={lists.filter(({ error }) => error)} />
+      <p role="status">{isLoading ? "Searching…" : resultCountNote(results.length, hiddenCount)}</p>
     </>
   );
 }
 
-function Option({
-  id,
-  entry,
-  isChosen,
-  open,
-}: {
+interface ResultOptionProps {
   id: string;
-  entry: Entry;
-  isChosen: boolean;
-  open: ResultsProps["open"];
-}): JSX.Element {
-  const click = (event: MouseEvent): void => {
+  entry: SearchEntry;
+  isActive: boolean;
+  onNavigate: SearchResultsProps["onNavigate"];
+}
+
+function ResultOption({ id, entry, isActive, onNavigate }: ResultOptionProps): JSX.Element {
+  const handleClick = (event: MouseEvent): void => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();
-    open(entry.to);
+    onNavigate(entry.to);
   };
+
   return (
     <a
       id={id}
       href={href(entry.to)}
       role="option"
-      aria-selected={isChosen}
+      aria-selected={isActive}
       tabIndex={-1}
-      onClick={click}
+      onClick={handleClick}
     >
       {entry.state && <Glyph state={entry.state} label />} <b>{entry.name}</b>{" "}
       <small>{entry.note}</small> <span class="find-kind">{entry.kind}</span>
@@ -167,13 +198,20 @@ function Option({
   );
 }
 
-/** A list that is missing must not look like one without a match. */
-function Failures({ lists }: { lists: List[] }): JSX.Element | null {
+/** Reports lists that failed to load, so that an error isn't mistaken for an empty result. */
+function LoadErrors({ lists }: { lists: ResourceList[] }): JSX.Element | null {
   if (lists.length === 0) return null;
+
   return (
     <p role="alert">
       Results are incomplete. Could not search: {lists.map(({ name }) => name).join(", ")}.{" "}
-      {sentence(lists[0]?.error)}
+      {formatError(lists[0]?.error)}
     </p>
   );
+}
+
+function resultCountNote(visibleCount: number, hiddenCount: number): string | null {
+  if (visibleCount === 0) return "No results.";
+  if (hiddenCount === 0) return null;
+  return `${hiddenCount} more not shown. Keep typing to narrow the results.`;
 }

@@ -1,9 +1,10 @@
-// Individual settings, with the names that users know from other tools. Each entry links to its form field.
+// Individual settings, with the names that users know from other tools. Each entry links to its
+// form field.
 import { type Kind, type Role, kindValues } from "../api/types";
 import { SECTIONS } from "../monitor-form/fields";
-import { shownOptions } from "../monitor-form/field";
+import { visibleFields } from "../monitor-form/field";
 import { KIND } from "../words";
-import type { Entry } from "./rank";
+import type { SearchEntry } from "./rank";
 
 export const MONITOR_SETTINGS: readonly (readonly [
   name: string,
@@ -246,11 +247,11 @@ export interface MonitorForm {
   path: string;
 }
 
-const setting = (name: string, note: string, to: string, keywords: string): Entry => ({
+const settingEntry = (name: string, note: string, path: string, keywords: string): SearchEntry => ({
   kind: "Setting",
   name,
   note,
-  to,
+  to: path,
   keywords: keywords.split(", "),
 });
 
@@ -260,22 +261,25 @@ export const newMonitorForm = (kind: Kind): MonitorForm => ({
   path: kind === "http" ? "/monitors/new" : `/monitors/new?kind=${kind}`,
 });
 
-/** Links to the current monitor if its check type has the setting, and otherwise to a new monitor of a type that does. */
-function monitorSettings(current: MonitorForm | undefined): Entry[] {
-  const forms = [...(current ? [current] : []), ...kindValues.map(newMonitorForm)];
+/**
+ * Links to the current monitor if its check type has the setting, and otherwise to a new monitor of
+ * a type that does.
+ */
+function monitorSettingEntries(currentForm: MonitorForm | undefined): SearchEntry[] {
+  const forms = [...(currentForm ? [currentForm] : []), ...kindValues.map(newMonitorForm)];
   return MONITOR_SETTINGS.flatMap(([name, field, keywords]) => {
     const form = forms.find(({ kind }) =>
-      shownOptions(SECTIONS, kind, { kind }).some(({ at }) => at === field),
+      visibleFields(SECTIONS, kind, { kind }).some(({ path }) => path === field),
     );
-    return form ? setting(name, form.label, `${form.path}#field-${field}`, keywords) : [];
+    return form ? settingEntry(name, form.label, `${form.path}#field-${field}`, keywords) : [];
   });
 }
 
-const checkTypes = (): Entry[] =>
+const checkTypeEntries = (): SearchEntry[] =>
   kindValues
     .filter((kind) => kind !== "http")
     .map((kind) =>
-      setting(
+      settingEntry(
         `${KIND[kind]} monitor`,
         "New monitor",
         newMonitorForm(kind).path,
@@ -283,9 +287,16 @@ const checkTypes = (): Entry[] =>
       ),
     );
 
-export function settingEntries(may: (role: Role) => boolean, current?: MonitorForm): Entry[] {
-  const others = OTHER_SETTINGS.flatMap(([page, role, settings]) =>
-    may(role) ? settings.map(([name, to, keywords]) => setting(name, page, to, keywords)) : [],
+export function settingEntries(
+  hasRole: (role: Role) => boolean,
+  currentForm?: MonitorForm,
+): SearchEntry[] {
+  const otherEntries = OTHER_SETTINGS.flatMap(([page, role, settings]) =>
+    hasRole(role)
+      ? settings.map(([name, path, keywords]) => settingEntry(name, page, path, keywords))
+      : [],
   );
-  return may("editor") ? [...monitorSettings(current), ...checkTypes(), ...others] : others;
+  return hasRole("editor")
+    ? [...monitorSettingEntries(currentForm), ...checkTypeEntries(), ...otherEntries]
+    : otherEntries;
 }

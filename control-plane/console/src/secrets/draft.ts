@@ -1,17 +1,16 @@
-// Named secrets: their references, and the requests that their forms send.
+// The secret form's state, and its conversion into API requests.
 import type { NewNamedSecret, Secret, SecretChange } from "../api/types";
 
-/** What a monitor or channel writes instead of the value. */
-export const reference = (name: string): string => `{{secret.${name}}}`;
+/** Returns the placeholder that refers to a secret in a monitor or channel. */
+export const secretReference = (name: string): string => `{{secret.${name}}}`;
 
-/** What somebody typed into the form of a secret. */
 export interface SecretDraft {
   name: string;
   hosts: string;
   isManaged: boolean;
   value: string;
   source: string;
-  /** Absent unless the form changed it. */
+  /** Undefined unless the user changed the team. */
   team?: string;
 }
 
@@ -23,9 +22,9 @@ export const EMPTY_DRAFT: SecretDraft = {
   source: "",
 };
 
-type Stored = Pick<Secret, "name" | "hosts" | "source">;
+type StoredSecret = Pick<Secret, "name" | "hosts" | "source">;
 
-export const draftOf = ({ name, hosts, source }: Stored): SecretDraft => ({
+export const toSecretDraft = ({ name, hosts, source }: StoredSecret): SecretDraft => ({
   name,
   hosts: hosts.join(", "),
   isManaged: Boolean(source),
@@ -33,10 +32,10 @@ export const draftOf = ({ name, hosts, source }: Stored): SecretDraft => ({
   source: source ?? "",
 });
 
-const hostsOf = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
+const parseHosts = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
 
-/** The body that creates a secret. The value is not trimmed, because spaces may belong to it. */
-export const newSecret = ({
+/** The value isn't trimmed, because whitespace may be part of the secret. */
+export const toCreateRequest = ({
   name,
   hosts,
   isManaged,
@@ -45,30 +44,32 @@ export const newSecret = ({
   team,
 }: SecretDraft): NewNamedSecret => ({
   name,
-  hosts: hostsOf(hosts),
+  hosts: parseHosts(hosts),
   ...(team !== undefined && { team }),
   ...(isManaged ? { source } : { value }),
 });
 
-/** The body that changes a secret. Without a new value, a secret that loses its source keeps the last one. */
-export const secretChange = ({
+/**
+ * An empty value is omitted, so the secret keeps its current value even if its source is removed.
+ */
+export const toUpdateRequest = ({
   hosts,
   isManaged,
   value,
   source,
   team,
 }: SecretDraft): SecretChange => ({
-  hosts: hostsOf(hosts),
+  hosts: parseHosts(hosts),
   ...(team !== undefined && { team }),
   source: isManaged ? source : null,
   ...(!isManaged && value ? { value } : {}),
 });
 
 /** Whether the name, hosts or source of a secret contain every word of `text`. */
-export function matches({ name, hosts, source }: Stored, text: string): boolean {
-  const all = [name, ...hosts, source ?? ""].join(" ").toLowerCase();
+export function matchesFilter({ name, hosts, source }: StoredSecret, text: string): boolean {
+  const searchText = [name, ...hosts, source ?? ""].join(" ").toLowerCase();
   return text
     .toLowerCase()
     .split(/\s+/)
-    .every((word) => all.includes(word));
+    .every((word) => searchText.includes(word));
 }

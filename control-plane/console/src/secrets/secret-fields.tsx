@@ -1,4 +1,4 @@
-// The fields of a named secret.
+// Form fields for a secret.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { SecretDraft } from "./draft";
@@ -6,7 +6,7 @@ import type { Team } from "../auth/teams";
 import { Field, type Problems, Tabs } from "../parts/form";
 import { TeamField } from "../parts/team-fields";
 
-const ORIGINS = [
+const STORAGE_OPTIONS = [
   ["value", "Enter a value"],
   ["source", "Use a secret manager"],
 ] as const;
@@ -14,10 +14,12 @@ const ORIGINS = [
 export interface DraftProps {
   draft: SecretDraft;
   problems: Problems;
-  change: (part: Partial<SecretDraft>) => void;
+  change: (changes: Partial<SecretDraft>) => void;
 }
 
-/** A password input drops the line ends of a pasted key, so a style hides the text of a textarea. */
+/**
+ * Uses a textarea masked with CSS, because a password input strips line breaks from private keys.
+ */
 export function ValueField({
   draft,
   problems,
@@ -49,7 +51,7 @@ export function ValueField({
   );
 }
 
-/** The hosts, and either the value or the source. */
+/** Fields for the allowed hosts, the team, and either a value or a secret manager source. */
 export const SecretFields = ({
   draft,
   problems,
@@ -76,8 +78,8 @@ export const SecretFields = ({
     <Tabs
       label="Secret storage"
       value={draft.isManaged ? "source" : "value"}
-      options={ORIGINS}
-      choose={(word) => change({ isManaged: word === "source" })}
+      options={STORAGE_OPTIONS}
+      choose={(storage) => change({ isManaged: storage === "source" })}
     />
     {draft.isManaged ? (
       <Field

@@ -1,79 +1,85 @@
-// The forms that create, rotate and change a named secret.
+// Forms to create, rotate and edit a secret.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
 import type { Secret } from "../api/types";
-import { EMPTY_DRAFT, type SecretDraft, draftOf, newSecret, secretChange } from "./draft";
+import {
+  EMPTY_DRAFT,
+  type SecretDraft,
+  toSecretDraft,
+  toCreateRequest,
+  toUpdateRequest,
+} from "./draft";
 import { Field, Form } from "../parts/form";
 import { type DraftProps, SecretFields, ValueField } from "./secret-fields";
 
 interface SecretFormProps {
-  first: SecretDraft;
-  button: string;
+  initial: SecretDraft;
+  submitLabel: string;
   /** The fields that show their own errors. */
-  shown: string[];
-  send: (draft: SecretDraft) => Promise<unknown>;
-  saved: () => void;
+  inlineErrorFields: string[];
+  onSubmit: (draft: SecretDraft) => Promise<unknown>;
+  onSaved: () => void;
   cancel?: () => void;
-  children: (fields: DraftProps) => ComponentChildren;
+  children: (fieldProps: DraftProps) => ComponentChildren;
 }
 
 function SecretForm({
-  first,
-  button,
-  shown,
-  send,
-  saved,
+  initial,
+  submitLabel,
+  inlineErrorFields,
+  onSubmit,
+  onSaved,
   cancel,
   children,
 }: SecretFormProps): JSX.Element {
-  const [draft, setDraft] = useState(first);
+  const [draft, setDraft] = useState(initial);
   return (
     <Form
-      send={() => send(draft).then(saved)}
-      submit={button}
+      send={() => onSubmit(draft).then(onSaved)}
+      submit={submitLabel}
       cancel={cancel}
-      shown={[...shown, draft.isManaged ? "source" : "value"]}
+      shown={[...inlineErrorFields, draft.isManaged ? "source" : "value"]}
     >
       {(problems) =>
         children({
           draft,
           problems,
-          change: (part) => setDraft((before) => ({ ...before, ...part })),
+          change: (changes) => setDraft((previous) => ({ ...previous, ...changes })),
         })
       }
     </Form>
   );
 }
 
-export function NewSecret({ added }: { added: () => void }): JSX.Element {
-  // A new key empties the form, and masks the next value again.
-  const [count, setCount] = useState(0);
+export function NewSecretForm({ onAdded }: { onAdded: () => void }): JSX.Element {
+  // Changing the key resets the form, including its "Show what I type" checkbox.
+  const [formKey, setFormKey] = useState(0);
   return (
     <details class="sunken">
       <summary>Add a secret</summary>
       <SecretForm
-        key={count}
-        first={EMPTY_DRAFT}
-        button="Add"
-        shown={["name", "hosts"]}
-        send={(draft) => api.POST("/secrets", { body: newSecret(draft) })}
-        saved={() => {
-          setCount(count + 1);
-          added();
+        key={formKey}
+        initial={EMPTY_DRAFT}
+        submitLabel="Add"
+        inlineErrorFields={["name", "hosts"]}
+        onSubmit={(draft) => api.POST("/secrets", { body: toCreateRequest(draft) })}
+        onSaved={() => {
+          setFormKey(formKey + 1);
+          onAdded();
         }}
       >
-        {(fields) => (
+        {(fieldProps) => (
           <>
-            <Field label="Name" name="name" problems={fields.problems} example="SHOP_TOKEN">
+            <Field label="Name" name="name" problems={fieldProps.problems} example="SHOP_TOKEN">
               <input
                 spellcheck={false}
-                value={fields.draft.name}
-                onInput={(event) => fields.change({ name: event.currentTarget.value })}
+                value={fieldProps.draft.name}
+                onInput={(event) => fieldProps.change({ name: event.currentTarget.value })}
               />
             </Field>
             <SecretFields
-              {...fields}
+              {...fieldProps}
               valueHint="Multi-line values, such as private keys, are supported."
             />
           </>
@@ -85,23 +91,23 @@ export function NewSecret({ added }: { added: () => void }): JSX.Element {
 
 interface EditProps {
   secret: Secret;
-  saved: () => void;
+  onSaved: () => void;
   cancel: () => void;
 }
 
-export const RotateSecret = ({ secret, saved, cancel }: EditProps): JSX.Element => (
+export const RotateSecretForm = ({ secret, onSaved, cancel }: EditProps): JSX.Element => (
   <div class="sunken">
     <SecretForm
-      first={EMPTY_DRAFT}
-      button="Save"
-      shown={[]}
-      saved={saved}
+      initial={EMPTY_DRAFT}
+      submitLabel="Save"
+      inlineErrorFields={[]}
+      onSaved={onSaved}
       cancel={cancel}
-      send={({ value }) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: { value } })}
+      onSubmit={({ value }) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: { value } })}
     >
-      {(fields) => (
+      {(fieldProps) => (
         <ValueField
-          {...fields}
+          {...fieldProps}
           hint="Monitors and channels start using the new value within seconds."
         />
       )}
@@ -109,28 +115,28 @@ export const RotateSecret = ({ secret, saved, cancel }: EditProps): JSX.Element 
   </div>
 );
 
-export function ChangeSecret({ secret, saved, cancel }: EditProps): JSX.Element {
-  // The list reloads under an open form. The first revision keeps it from restoring a host that somebody removed.
+export function EditSecretForm({ secret, onSaved, cancel }: EditProps): JSX.Element {
+  // Keep the original revision when the list refreshes, so that the API detects concurrent edits.
   const [revision] = useState(secret.revision);
   return (
     <div class="sunken">
       <SecretForm
-        first={draftOf(secret)}
-        button="Save"
-        shown={["hosts"]}
-        saved={saved}
+        initial={toSecretDraft(secret)}
+        submitLabel="Save"
+        inlineErrorFields={["hosts"]}
+        onSaved={onSaved}
         cancel={cancel}
-        send={(draft) =>
+        onSubmit={(draft) =>
           api.PATCH("/secrets/{id}", {
             ...byId(secret.id),
-            body: secretChange(draft),
+            body: toUpdateRequest(draft),
             headers: { "If-Match": `"${revision}"` },
           })
         }
       >
-        {(fields) => (
+        {(fieldProps) => (
           <SecretFields
-            {...fields}
+            {...fieldProps}
             storedTeam={secret.team}
             valueHint="Leave empty to keep the current value."
           />

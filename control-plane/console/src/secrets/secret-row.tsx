@@ -1,47 +1,52 @@
-// One named secret: where its value comes from, where it may go, and what uses it.
+// A row in the secret list, with the secret's source, allowed hosts and usage.
 import { KeyRound } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { isAdmin, mayRotate } from "../auth/permissions";
+import { isAdmin, mayRotateSecret } from "../auth/permissions";
 import { api, byId, now } from "../api/client";
 import type { Me, Secret, SecretUse } from "../api/types";
-import { copy } from "../clipboard";
+import { copyToClipboard } from "../clipboard";
 import { href } from "../routes";
-import { reference } from "./draft";
+import { secretReference } from "./draft";
 import { span } from "../time";
 import { Action } from "../parts/form";
-import { ChangeSecret, RotateSecret } from "./secret-forms";
+import { EditSecretForm, RotateSecretForm } from "./secret-forms";
 import { Time } from "../parts/time";
 
-/** More uses than these are behind a summary. */
-const OPEN_USES = 8;
+/** Longer lists are collapsed by default. */
+const MAX_EXPANDED_USES = 8;
 
-interface SecretLineProps {
+interface SecretRowProps {
   secret: Secret;
   me: Me | undefined;
   reload: () => void;
 }
 
-export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element {
-  const [form, setForm] = useState<"rotate" | "change" | null>(null);
+export function SecretRow({ secret, me, reload }: SecretRowProps): JSX.Element {
+  const [openForm, setOpenForm] = useState<"rotate" | "change" | null>(null);
   const [status, setStatus] = useState("");
-  const toggle = (which: "rotate" | "change") => (): void => {
+
+  const toggleForm = (form: "rotate" | "change") => (): void => {
     setStatus("");
-    setForm(form === which ? null : which);
+    setOpenForm(openForm === form ? null : form);
   };
-  const saved = (message: string) => (): void => {
-    setForm(null);
+
+  const closeWithMessage = (message: string) => (): void => {
+    setOpenForm(null);
     setStatus(message);
     reload();
   };
+
   const copyReference = async (): Promise<void> => {
-    await copy(reference(secret.name));
-    setStatus(`Copied ${reference(secret.name)}`);
+    await copyToClipboard(secretReference(secret.name));
+    setStatus(`Copied ${secretReference(secret.name)}`);
   };
+
   const remove = async (): Promise<void> => {
     await api.DELETE("/secrets/{id}", byId(secret.id));
     reload();
   };
+
   return (
     <li id={secret.id} class="channel secret resource">
       <span class="emblem">
@@ -49,20 +54,20 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
       </span>
       <div class="grow">
         <b>{secret.name}</b>
-        <Failure secret={secret} />
-        <Facts secret={secret} />
+        <RefreshError secret={secret} />
+        <SecretDetails secret={secret} />
         <span role="status">{status}</span>
       </div>
       <div class="inline">
         <Action class="button small" act={copyReference}>
           Copy reference
         </Action>
-        {mayRotate(me, secret) && (
+        {mayRotateSecret(me, secret) && (
           <button
             type="button"
             class="button small"
-            aria-expanded={form === "rotate"}
-            onClick={toggle("rotate")}
+            aria-expanded={openForm === "rotate"}
+            onClick={toggleForm("rotate")}
           >
             Rotate
           </button>
@@ -71,8 +76,8 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
           <button
             type="button"
             class="button small"
-            aria-expanded={form === "change"}
-            onClick={toggle("change")}
+            aria-expanded={openForm === "change"}
+            onClick={toggleForm("change")}
           >
             Edit
           </button>
@@ -87,18 +92,33 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
           </Action>
         )}
       </div>
-      {form === "rotate" && (
-        <RotateSecret secret={secret} saved={saved("Secret rotated.")} cancel={toggle("rotate")} />
+      {openForm === "rotate" && (
+        <RotateSecretForm
+          secret={secret}
+          onSaved={closeWithMessage("Secret rotated.")}
+          cancel={toggleForm("rotate")}
+        />
       )}
-      {form === "change" && (
-        <ChangeSecret secret={secret} saved={saved("Changes saved.")} cancel={toggle("change")} />
+      {openForm === "change" && (
+        <EditSecretForm
+          secret={secret}
+          onSaved={closeWithMessage("Changes saved.")}
+          cancel={toggleForm("change")}
+        />
       )}
     </li>
   );
 }
 
-function Failure({ secret: { failing_since, failure } }: { secret: Secret }): JSX.Element | null {
+interface RefreshErrorProps {
+  secret: Secret;
+}
+
+function RefreshError({
+  secret: { failing_since, failure },
+}: RefreshErrorProps): JSX.Element | null {
   if (!failing_since) return null;
+
   return (
     <span class="rule">
       Refresh failing for {span(Math.max(0, now() - Date.parse(failing_since)))}: {failure}. The
@@ -107,7 +127,7 @@ function Failure({ secret: { failing_since, failure } }: { secret: Secret }): JS
   );
 }
 
-const Facts = ({ secret }: { secret: Secret }): JSX.Element => (
+const SecretDetails = ({ secret }: { secret: Secret }): JSX.Element => (
   <dl class="facts-list">
     <div>
       <dt>Allowed hosts</dt>
@@ -136,28 +156,30 @@ const Facts = ({ secret }: { secret: Secret }): JSX.Element => (
     <div>
       <dt>Used by</dt>
       <dd>
-        <Uses secret={secret} />
+        <UsedByList secret={secret} />
       </dd>
     </div>
   </dl>
 );
 
-const pageOf = ({ kind, id }: SecretUse): string =>
+const resourcePath = ({ kind, id }: SecretUse): string =>
   kind === "monitor" ? `/monitors/${id}` : `/notifications?channel=${id}`;
 
-function Uses({ secret: { uses, used_by } }: { secret: Secret }): JSX.Element {
+function UsedByList({ secret: { uses, used_by } }: { secret: Secret }): JSX.Element {
   if (uses === 0) return <>Not in use</>;
+
   const list = (
     <ul class="facts">
-      {used_by.map((use) => (
-        <li key={use.id}>
-          {use.kind} <a href={href(pageOf(use))}>{use.name}</a>
+      {used_by.map((usage) => (
+        <li key={usage.id}>
+          {usage.kind} <a href={href(resourcePath(usage))}>{usage.name}</a>
         </li>
       ))}
       {uses > used_by.length && <li>and {uses - used_by.length} more</li>}
     </ul>
   );
-  return uses > OPEN_USES ? (
+
+  return uses > MAX_EXPANDED_USES ? (
     <details>
       <summary>{uses} monitors and channels</summary>
       {list}

@@ -1,11 +1,15 @@
-// The colour scheme that this browser's user chose.
+// The user's colour scheme preference, saved in local storage.
 import { signal } from "@preact/signals";
 
-const STORE = "hyperverge-colours";
+const STORAGE_KEY = "hyperverge-colours";
 
-export const colours = signal(localStorage.getItem(STORE) ?? "");
-colours.subscribe((word) => {
-  localStorage.setItem(STORE, word);
-  if (word) document.documentElement.dataset.colours = word;
-  else delete document.documentElement.dataset.colours;
+export const colourScheme = signal(localStorage.getItem(STORAGE_KEY) ?? "");
+
+colourScheme.subscribe((scheme) => {
+  localStorage.setItem(STORAGE_KEY, scheme);
+  if (scheme) {
+    document.documentElement.dataset.colours = scheme;
+  } else {
+    delete document.documentElement.dataset.colours;
+  }
 });

@@ -3,22 +3,24 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api/client";
 import { useAll } from "../api/load";
-import { may, reloadMe } from "../api/me";
+import { hasRole, reloadMe } from "../api/me";
 import { Action, Form } from "../parts/form";
 import { TextField } from "../parts/inputs";
 import { Card } from "../parts/page";
 import { did } from "../parts/undo";
 
-export function Organisation({ name: stored }: { name: string }): JSX.Element {
-  const [name, setName] = useState(stored);
-  const send = async (): Promise<void> => {
+export function OrganisationForm({ name: savedName }: { name: string }): JSX.Element {
+  const [name, setName] = useState(savedName);
+
+  const handleSubmit = async (): Promise<void> => {
     await api.PATCH("/organisation", { body: { name } });
     await reloadMe();
     did("Organisation name saved.");
   };
+
   return (
     <Card title="Organisation">
-      <Form send={send} submit="Save" shown={["name"]}>
+      <Form send={handleSubmit} submit="Save" shown={["name"]}>
         {(problems) => (
           <TextField label="Name" name="name" problems={problems} value={name} change={setName} />
         )}
@@ -29,14 +31,17 @@ export function Organisation({ name: stored }: { name: string }): JSX.Element {
 
 export function TwoFactorPolicy({ isRequired }: { isRequired: boolean }): JSX.Element {
   const users = useAll("/people").data;
+
   const toggle = async (): Promise<void> => {
     await api.PATCH("/organisation", { body: { require_second_factor: !isRequired } });
     await reloadMe();
     did(isRequired ? "2FA is now optional." : "2FA is now required.");
   };
-  const question = isRequired
+
+  const confirmation = isRequired
     ? "Make 2FA optional? Users will be able to sign in with only a password."
     : "Require 2FA? Users without it must set it up before they can continue. Scripts and Prometheus scrapes that use a password will need an API token.";
+
   return (
     <Card id="require-2fa" class="spaced" title="Two-factor authentication (2FA)">
       <p>
@@ -48,8 +53,8 @@ export function TwoFactorPolicy({ isRequired }: { isRequired: boolean }): JSX.El
           Users with 2FA: {users.filter((user) => user.second_factor).length} of {users.length}
         </p>
       )}
-      {may("owner") ? (
-        <Action act={toggle} sure={question} harmless>
+      {hasRole("owner") ? (
+        <Action act={toggle} sure={confirmation} harmless>
           {isRequired ? "Make 2FA optional" : "Require 2FA"}
         </Action>
       ) : (

@@ -9,15 +9,18 @@ import "./readiness.css";
 
 const REFRESH_SECONDS = 10;
 
-export function Readiness(): JSX.Element {
+export function ReadinessChecklist(): JSX.Element {
   const { data, error } = useLoad("/readiness", {}, REFRESH_SECONDS);
-  if (!data || error)
+  if (!data || error) {
     return (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     );
+  }
+
   const readyCount = data.items.filter((item) => item.ready).length;
+
   return (
     <Card
       title="Production readiness"
@@ -29,14 +32,14 @@ export function Readiness(): JSX.Element {
     >
       <ul class="lines readiness">
         {data.items.map((item) => (
-          <Item key={item.id} item={item} />
+          <ChecklistItem key={item.id} item={item} />
         ))}
       </ul>
     </Card>
   );
 }
 
-const Item = ({ item }: { item: ReadinessItem }): JSX.Element => (
+const ChecklistItem = ({ item }: { item: ReadinessItem }): JSX.Element => (
   <li>
     <div>
       <b>{item.title}</b>{" "}

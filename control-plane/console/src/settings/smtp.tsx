@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { useLoad } from "../api/load";
-import { may, me } from "../api/me";
+import { hasRole, me } from "../api/me";
 import {
   type ChannelTestResult,
   type SmtpSecurity,
@@ -11,7 +11,7 @@ import {
   type SmtpSettingsChange,
   smtpSecurityValues,
 } from "../api/types";
-import { TestAnswers } from "../notifications/channel-test";
+import { ChannelTestResults } from "../notifications/channel-test";
 import { Action, Field, Form } from "../parts/form";
 import { SelectField, TextField } from "../parts/inputs";
 import { Card, Nothing } from "../parts/page";
@@ -22,18 +22,22 @@ const SECURITY_NAMES: Record<SmtpSecurity, string> = {
   tls: "TLS (SSL)",
   none: "None",
 };
+
 const DEFAULT_PORTS: Record<SmtpSecurity, number> = { starttls: 587, tls: 465, none: 25 };
 
-export function Smtp(): JSX.Element {
+export function SmtpPanel(): JSX.Element {
   const { data, error, reload } = useLoad("/organisation/smtp");
-  if (!data)
+  if (!data) {
     return (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     );
-  if (data.source !== "config" && may("owner"))
+  }
+  if (data.source !== "config" && hasRole("owner")) {
     return <SmtpForm key={data.source} saved={data} reload={reload} />;
+  }
+
   return (
     <>
       <Card title="SMTP server">
@@ -51,7 +55,7 @@ export function Smtp(): JSX.Element {
           </p>
         )}
       </Card>
-      {may("owner") && <TestEmail />}
+      {hasRole("owner") && <TestEmailForm />}
     </>
   );
 }
@@ -65,6 +69,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
   const [username, setUsername] = useState(saved.username ?? "");
   const [password, setPassword] = useState("");
   const [from, setFrom] = useState(saved.from ?? "");
+
   const settings: SmtpSettingsChange = {
     host,
     port: port ? Number(port) : DEFAULT_PORTS[security],
@@ -73,6 +78,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
     password,
     from,
   };
+
   const keepsPassword =
     host === saved.host && settings.port === saved.port && username === saved.username;
 
@@ -81,11 +87,13 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
     reload();
     did("SMTP settings saved.");
   };
+
   const remove = async (): Promise<void> => {
     await api.DELETE("/organisation/smtp");
     reload();
     did("SMTP settings removed.");
   };
+
   const removeButton = (
     <Action
       class="button small"
@@ -123,7 +131,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
                 name="security"
                 problems={problems}
                 options={smtpSecurityValues}
-                words={SECURITY_NAMES}
+                optionLabels={SECURITY_NAMES}
                 value={security}
                 change={setSecurity}
               />
@@ -139,7 +147,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
                 label="Username"
                 name="username"
                 problems={problems}
-                empty="No login"
+                placeholder="No login"
                 value={username}
                 change={setUsername}
               />
@@ -169,33 +177,36 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
           )}
         </Form>
       </Card>
-      <TestEmail settings={settings} />
+      <TestEmailForm settings={settings} />
     </div>
   );
 }
 
-/** Tests the form's `settings` without saving them, or else the current settings. */
-function TestEmail({ settings }: { settings?: SmtpSettingsChange }): JSX.Element {
+/** Tests `settings` without saving them. Uses the saved settings if the prop is omitted. */
+function TestEmailForm({ settings }: { settings?: SmtpSettingsChange }): JSX.Element {
   const [to, setTo] = useState(me.value?.email ?? "");
-  const [tested, setTested] = useState<{ request: string; result: ChannelTestResult }>();
+  const [lastTest, setLastTest] = useState<{ request: string; result: ChannelTestResult }>();
+
   const body = { to, settings };
   const request = JSON.stringify(body);
-  const send = async (): Promise<void> => {
-    setTested(undefined);
-    setTested({ request, result: await answer(api.POST("/organisation/smtp/test", { body })) });
+
+  const handleSubmit = async (): Promise<void> => {
+    setLastTest(undefined);
+    setLastTest({ request, result: await answer(api.POST("/organisation/smtp/test", { body })) });
   };
+
   return (
     <Card class="spaced" title="Send a test email">
       {settings && <p>The test uses the settings in the form, but doesn't save them.</p>}
-      <Form send={send} submit="Send test" shown={["to"]}>
+      <Form send={handleSubmit} submit="Send test" shown={["to"]}>
         {(problems) => (
           <TextField label="Recipient" name="to" problems={problems} value={to} change={setTo} />
         )}
       </Form>
-      {tested?.request === request && (
-        <TestAnswers
+      {lastTest?.request === request && (
+        <ChannelTestResults
           name={to}
-          test={{ accepted: tested.result.accepted, results: [tested.result] }}
+          test={{ accepted: lastTest.result.accepted, results: [lastTest.result] }}
         />
       )}
     </Card>

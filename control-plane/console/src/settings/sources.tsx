@@ -1,4 +1,4 @@
-// Sources own the resources that files describe.
+// Configuration sources, which own the resources that are managed as code.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api/client";
@@ -9,40 +9,42 @@ import { Form } from "../parts/form";
 import { TextField } from "../parts/inputs";
 import { Card, Nothing } from "../parts/page";
 
-export const SourceNote = ({ source }: { source?: string | null }): JSX.Element | null =>
+export const ManagedAsCodeNotice = ({ source }: { source?: string | null }): JSX.Element | null =>
   source ? (
     <p class="hint caution">
       Managed as code ({source}). The next apply will overwrite edits made here.
     </p>
   ) : null;
 
-function SourceLine({ source, reload }: { source: Source; reload: () => void }): JSX.Element {
-  const [to, setTo] = useState<string | null>(null);
-  const send = async (): Promise<void> => {
-    await api.POST("/sources/rename", { body: { from: source.name, to: to ?? "" } });
-    setTo(null);
+function SourceRow({ source, reload }: { source: Source; reload: () => void }): JSX.Element {
+  const [newName, setNewName] = useState<string | null>(null);
+
+  const handleSubmit = async (): Promise<void> => {
+    await api.POST("/sources/rename", { body: { from: source.name, to: newName ?? "" } });
+    setNewName(null);
     reload();
   };
+
   return (
     <li class="channel">
       <span class="grow">
         <b>{source.name}</b> <small>{plural(source.resources, "resource")}</small>
       </span>
-      {to === null ? (
-        <button type="button" class="button small" onClick={() => setTo(source.name)}>
+      {newName === null ? (
+        <button type="button" class="button small" onClick={() => setNewName(source.name)}>
           Rename
         </button>
       ) : (
         <div class="sunken whole">
-          <Form send={send} submit="Rename" cancel={() => setTo(null)} shown={["to"]}>
+          <Form send={handleSubmit} submit="Rename" cancel={() => setNewName(null)} shown={["to"]}>
             {(problems) => (
               <TextField
                 label="New name"
                 name="to"
                 problems={problems}
                 hint="Use the new source name the next time you run hyperverge apply."
-                value={to}
-                change={setTo}
+                value={newName}
+                change={setNewName}
               />
             )}
           </Form>
@@ -52,14 +54,14 @@ function SourceLine({ source, reload }: { source: Source; reload: () => void }):
   );
 }
 
-export function Sources(): JSX.Element {
+export function SourceList(): JSX.Element {
   const { data, error, reload } = useAll("/sources");
   return (
     <Card title="Configuration sources">
       {data?.length ? (
         <ul class="lines">
           {data.map((source) => (
-            <SourceLine key={source.name} source={source} reload={reload} />
+            <SourceRow key={source.name} source={source} reload={reload} />
           ))}
         </ul>
       ) : (

@@ -1,4 +1,4 @@
-// What an admin can do with one person's account, and what ends with its removal.
+// Admin actions for a user's account, and the access that removing the user would revoke.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
@@ -12,25 +12,27 @@ import { Nothing } from "../parts/page";
 import { TeamsPicker } from "../parts/team-fields";
 import { Time } from "../parts/time";
 
-interface PersonProps {
+interface UserDetailsProps {
   me: Me;
-  person: Member;
+  user: Member;
   reload: () => void;
 }
 
-/** What the sign-in provider says of the person. */
-export function Standing({ person }: { person: Member }): JSX.Element | null {
-  if (person.standing === "local") return null;
-  if (person.standing === "confirmed") return <small>verified by SSO</small>;
-  if (person.standing === "suspended")
+/** Shows whether the SSO provider has verified or suspended the user. */
+export function SsoStatus({ user }: { user: Member }): JSX.Element | null {
+  if (user.standing === "local") return null;
+  if (user.standing === "confirmed") return <small>verified by SSO</small>;
+  if (user.standing === "suspended") {
     return <small class="rule">suspended by the SSO provider</small>;
+  }
+
   return (
     <small class="rule">
       not verified by SSO
-      {person.confirmed_at && (
+      {user.confirmed_at && (
         <>
           {" "}
-          since <Time at={person.confirmed_at} now={now()} />
+          since <Time at={user.confirmed_at} now={now()} />
         </>
       )}{" "}
       (may have left the organisation)
@@ -38,26 +40,28 @@ export function Standing({ person }: { person: Member }): JSX.Element | null {
   );
 }
 
-/** Saves the assigned teams together with `person.role`. */
-export function TeamsForm({ person, done }: { person: Member; done: () => void }): JSX.Element {
-  const [teams, setTeams] = useState(person.teams ?? []);
-  const send = async (): Promise<void> => {
-    await api.PATCH("/people/{id}", { ...byId(person.id), body: { role: person.role, teams } });
+/** Saves the assigned teams together with `user.role`. */
+export function TeamsForm({ user, onDone }: { user: Member; onDone: () => void }): JSX.Element {
+  const [teams, setTeams] = useState(user.teams ?? []);
+
+  const handleSubmit = async (): Promise<void> => {
+    await api.PATCH("/people/{id}", { ...byId(user.id), body: { role: user.role, teams } });
     await reloadMe();
-    done();
+    onDone();
   };
+
   return (
-    <Form send={send} submit="Save teams" shown={["teams"]}>
+    <Form send={handleSubmit} submit="Save teams" shown={["teams"]}>
       {(problems) => (
         <>
           <TeamsPicker problems={problems} value={teams} change={setTeams} />
-          {person.sso_teams && (
-            <p class="hint">Also in {person.sso_teams.join(", ")} through SSO groups.</p>
+          {user.sso_teams && (
+            <p class="hint">Also in {user.sso_teams.join(", ")} through SSO groups.</p>
           )}
-          {person.role !== "viewer" && (
+          {user.role !== "viewer" && (
             <p class="hint">
-              The {person.role} role can change every team's resources, so these teams only set the
-              My teams filter.
+              The {user.role} role can change every team's resources, so these teams only set the My
+              teams filter.
             </p>
           )}
         </>
@@ -66,46 +70,48 @@ export function TeamsForm({ person, done }: { person: Member; done: () => void }
   );
 }
 
-export function PersonDetails({ me, person, reload }: PersonProps): JSX.Element {
+export function UserDetails({ me, user, reload }: UserDetailsProps): JSX.Element {
   const [subject, setSubject] = useState("");
-  const change = (request: () => Promise<unknown>) => async (): Promise<void> => {
+
+  const withReload = (request: () => Promise<unknown>) => async (): Promise<void> => {
     await request();
     reload();
   };
+
   return (
     <div class="sunken">
-      {usesTeams() && <TeamsForm key={person.teams?.join()} person={person} done={reload} />}
-      {person.second_factor && (
+      {usesTeams() && <TeamsForm key={user.teams?.join()} user={user} onDone={reload} />}
+      {user.second_factor && (
         <p>
           <Action
             class="button small"
-            sure={`Reset 2FA for ${person.email}? Verify their identity before you continue.`}
-            act={change(() => api.DELETE("/people/{id}/second-factor", byId(person.id)))}
+            sure={`Reset 2FA for ${user.email}? Verify their identity before you continue.`}
+            act={withReload(() => api.DELETE("/people/{id}/second-factor", byId(user.id)))}
           >
             Reset 2FA
           </Action>
         </p>
       )}
-      {person.subject && (
+      {user.subject && (
         <p>
-          Linked to <code>{person.subject}</code>{" "}
+          Linked to <code>{user.subject}</code>{" "}
           <Action
             class="button small"
-            sure={`Unlink ${person.email} from SSO? Disabling their SSO account will no longer revoke their access.`}
-            act={change(() => api.DELETE("/people/{id}/provider", byId(person.id)))}
+            sure={`Unlink ${user.email} from SSO? Disabling their SSO account will no longer revoke their access.`}
+            act={withReload(() => api.DELETE("/people/{id}/provider", byId(user.id)))}
           >
             Unlink
           </Action>
         </p>
       )}
-      {!person.subject && me.provider && (
+      {!user.subject && me.provider && (
         <div class="inline">
           <Field label="SSO subject ID (shown in the user's sign-in error)" name="subject">
             <input value={subject} onInput={(event) => setSubject(event.currentTarget.value)} />
           </Field>
           <Action
-            act={change(() =>
-              api.PUT("/people/{id}/provider", { ...byId(person.id), body: { subject } }),
+            act={withReload(() =>
+              api.PUT("/people/{id}/provider", { ...byId(user.id), body: { subject } }),
             )}
             disabled={subject === ""}
           >
@@ -113,29 +119,31 @@ export function PersonDetails({ me, person, reload }: PersonProps): JSX.Element 
           </Action>
         </div>
       )}
-      <Access person={person} />
+      <UserAccessList user={user} />
       <Action
-        sure={`Remove ${person.email}? Their sessions, tokens and invitations will be revoked immediately.`}
-        act={change(() => api.DELETE("/people/{id}", byId(person.id)))}
+        sure={`Remove ${user.email}? Their sessions, tokens and invitations will be revoked immediately.`}
+        act={withReload(() => api.DELETE("/people/{id}", byId(user.id)))}
       >
-        Remove {person.email}
+        Remove {user.email}
       </Action>
     </div>
   );
 }
 
-function Access({ person }: { person: Member }): JSX.Element {
-  const { data, error, reload } = useLoad("/people/{id}/access", { path: { id: person.id } });
+function UserAccessList({ user }: { user: Member }): JSX.Element {
+  const { data, error, reload } = useLoad("/people/{id}/access", { path: { id: user.id } });
   const acknowledged =
     useRead("acknowledged", () => all("/incidents", { state: "acknowledged" })).data?.filter(
-      ({ acknowledged_by }) => acknowledged_by?.id === person.id,
+      ({ acknowledged_by }) => acknowledged_by?.id === user.id,
     ) ?? [];
-  if (!data)
+  if (!data) {
     return (
       <Nothing error={error} loaded={false}>
         {" "}
       </Nothing>
     );
+  }
+
   return (
     <>
       <b>Removing this user revokes:</b>
@@ -157,17 +165,17 @@ function Access({ person }: { person: Member }): JSX.Element {
                 )}
               </small>
             </span>
-            <TakeOver id={token.id} name={token.name} reload={reload} />
+            <TakeOverTokenButton id={token.id} name={token.name} reload={reload} />
           </li>
         ))}
-        {data.invitations.map((one) => (
-          <li key={one.email}>
-            Invitation for <b>{one.email}</b>
+        {data.invitations.map((invitation) => (
+          <li key={invitation.email}>
+            Invitation for <b>{invitation.email}</b>
           </li>
         ))}
-        {data.enrollment_tokens.map((one) => (
-          <li key={one.id}>
-            Enrolment token for <b>{one.region}</b>
+        {data.enrollment_tokens.map((token) => (
+          <li key={token.id}>
+            Enrolment token for <b>{token.region}</b>
           </li>
         ))}
       </ul>
@@ -186,15 +194,17 @@ function Access({ person }: { person: Member }): JSX.Element {
   );
 }
 
-export const TakeOver = ({
-  id,
-  name,
-  reload,
-}: {
+interface TakeOverTokenButtonProps {
   id: string;
   name: string;
   reload: () => void;
-}): JSX.Element => (
+}
+
+export const TakeOverTokenButton = ({
+  id,
+  name,
+  reload,
+}: TakeOverTokenButtonProps): JSX.Element => (
   <Action
     class="button small"
     harmless

@@ -1,30 +1,39 @@
-// The share of an error budget that was left over its window. The dashed line is where it is used up.
+// Charts the remaining error budget over an SLO's window. The dashed line marks zero.
 import type { JSX } from "preact";
 import type { ObjectiveState } from "../api/types";
-import { SIZE } from "../charts/scale";
+import { VIEWBOX_SIZE } from "../charts/scale";
 import { moment, percent } from "../time";
+
+interface BudgetCurveProps {
+  state: ObjectiveState;
+}
 
 export function BudgetCurve({
   state: { curve, from, to, at, budget },
-}: {
-  state: ObjectiveState;
-}): JSX.Element {
-  const lowest = Math.min(0, ...curve.map((left) => left ?? 0));
-  const y = (left: number): number => Math.round((SIZE * (1 - left)) / (1 - lowest));
-  // A month's curve ends today.
-  const width = (SIZE * (Date.parse(at) - Date.parse(from))) / (Date.parse(to) - Date.parse(from));
-  const points = curve.flatMap((left, place) =>
-    left === null ? [] : `${Math.round((width * place) / (curve.length - 1))} ${y(left)}`,
+}: BudgetCurveProps): JSX.Element {
+  const lowest = Math.min(0, ...curve.map((remaining) => remaining ?? 0));
+
+  const toY = (remaining: number): number =>
+    Math.round((VIEWBOX_SIZE * (1 - remaining)) / (1 - lowest));
+
+  // For a calendar month, the curve only covers the time that has elapsed.
+  const width =
+    (VIEWBOX_SIZE * (Date.parse(at) - Date.parse(from))) / (Date.parse(to) - Date.parse(from));
+  const points = curve.flatMap((remaining, index) =>
+    remaining === null
+      ? []
+      : `${Math.round((width * index) / (curve.length - 1))} ${toY(remaining)}`,
   );
+
   return (
     <div class="budget-curve">
       <svg
-        viewBox={`0 0 ${SIZE} ${SIZE}`}
+        viewBox={`0 0 ${VIEWBOX_SIZE} ${VIEWBOX_SIZE}`}
         preserveAspectRatio="none"
         role="img"
         aria-label={`Error budget over time. ${points.length > 0 ? `${percent(budget.left)} remaining.` : "No data."}`}
       >
-        <path class="zero" d={`M0 ${y(0)}H${SIZE}`} />
+        <path class="zero" d={`M0 ${toY(0)}H${VIEWBOX_SIZE}`} />
         {points.length > 0 && (
           <g class={budget.status}>
             <path d={`M${points.join("L")}`} />

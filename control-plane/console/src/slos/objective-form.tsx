@@ -1,17 +1,17 @@
-// Creates or changes an objective.
+// The form for creating or editing an SLO.
 import type { JSX } from "preact";
 import { api, byId } from "../api/client";
 import { defaultLabels } from "../api/me";
 import type { NewObjective, Objective } from "../api/types";
 import { useDraft } from "../parts/use-draft";
 import { Form } from "../parts/form";
-import { CheckField, LOCAL_ZONE, SelectField, TextField, ZoneField } from "../parts/inputs";
+import { CheckboxField, LOCAL_ZONE, SelectField, TextField, TimeZoneField } from "../parts/inputs";
 import { ChannelPicker } from "../parts/resource-pickers";
-import { SourceNote } from "../settings/sources";
-import { targetOf } from "./budget";
+import { ManagedAsCodeNotice } from "../settings/sources";
+import { parseTarget } from "./budget";
 import { SelectionFields } from "../parts/monitor-selection";
 
-const SHOWN = [
+const INLINE_ERROR_FIELDS = [
   "name",
   "title",
   "monitors",
@@ -22,49 +22,56 @@ const SHOWN = [
   "time_zone",
   "notify",
 ];
-const WINDOWS = { rolling: "Rolling", month: "Calendar month" };
 
-export function ObjectiveForm({
-  stored,
-  close,
-}: {
-  stored?: Objective;
+const WINDOW_LABELS = { rolling: "Rolling", month: "Calendar month" };
+
+interface ObjectiveFormProps {
+  existing?: Objective;
   close: () => void;
-}): JSX.Element {
-  const [{ revision, isMonth, ...draft }, change] = useDraft(() => ({
-    revision: stored?.revision,
-    isMonth: stored?.window === "month",
-    name: stored?.name ?? "",
-    title: stored?.title ?? "",
-    monitors: stored?.monitors ?? [],
-    labels: stored?.labels ?? defaultLabels(),
-    target: String(stored?.target ?? 99.9),
-    latency: stored?.latency ?? "",
-    window: stored && stored.window !== "month" ? stored.window : "30d",
-    time_zone: stored?.window === "month" ? (stored.time_zone ?? "UTC") : LOCAL_ZONE,
-    count_maintenance: stored?.count_maintenance ?? false,
-    alerts: stored?.alerts ?? true,
-    notify: stored?.notify ?? [],
+}
+
+export function ObjectiveForm({ existing, close }: ObjectiveFormProps): JSX.Element {
+  const [{ revision, isCalendarMonth, ...draft }, change] = useDraft(() => ({
+    revision: existing?.revision,
+    isCalendarMonth: existing?.window === "month",
+    name: existing?.name ?? "",
+    title: existing?.title ?? "",
+    monitors: existing?.monitors ?? [],
+    labels: existing?.labels ?? defaultLabels(),
+    target: String(existing?.target ?? 99.9),
+    latency: existing?.latency ?? "",
+    window: existing && existing.window !== "month" ? existing.window : "30d",
+    time_zone: existing?.window === "month" ? (existing.time_zone ?? "UTC") : LOCAL_ZONE,
+    count_maintenance: existing?.count_maintenance ?? false,
+    alerts: existing?.alerts ?? true,
+    notify: existing?.notify ?? [],
   }));
-  const send = async (): Promise<void> => {
+
+  const handleSubmit = async (): Promise<void> => {
     const body: NewObjective = {
       ...draft,
       title: draft.title.trim() || undefined,
-      // The API refuses 0 with the rule for targets.
-      target: targetOf(draft.target) || 0,
+      // Send invalid input as 0, so that the API's error explains the valid range.
+      target: parseTarget(draft.target) || 0,
       latency: draft.latency.trim() || undefined,
-      window: isMonth ? "month" : draft.window,
-      time_zone: (isMonth && draft.time_zone.trim()) || undefined,
+      window: isCalendarMonth ? "month" : draft.window,
+      time_zone: (isCalendarMonth && draft.time_zone.trim()) || undefined,
     };
-    await (stored
-      ? api.PUT("/objectives/{id}", { ...byId(stored.id, revision), body })
+    await (existing
+      ? api.PUT("/objectives/{id}", { ...byId(existing.id, revision), body })
       : api.POST("/objectives", { body }));
     close();
   };
+
   return (
     <div class="sunken whole">
-      <SourceNote source={stored?.source} />
-      <Form send={send} submit={stored ? "Save" : "Create SLO"} cancel={close} shown={SHOWN}>
+      <ManagedAsCodeNotice source={existing?.source} />
+      <Form
+        send={handleSubmit}
+        submit={existing ? "Save" : "Create SLO"}
+        cancel={close}
+        shown={INLINE_ERROR_FIELDS}
+      >
         {(problems) => (
           <>
             <div class="field-row">
@@ -80,7 +87,7 @@ export function ObjectiveForm({
                 label="Title"
                 name="title"
                 problems={problems}
-                empty={draft.name}
+                placeholder={draft.name}
                 hint="Shown in customer reports."
                 value={draft.title}
                 change={(title) => change({ title })}
@@ -100,7 +107,7 @@ export function ObjectiveForm({
                 label="Response time threshold"
                 name="latency"
                 problems={problems}
-                empty="None (availability only)"
+                placeholder="None (availability only)"
                 example="500ms"
                 value={draft.latency}
                 change={(latency) => change({ latency })}
@@ -109,16 +116,16 @@ export function ObjectiveForm({
                 label="Window"
                 name="period"
                 options={["rolling", "month"]}
-                words={WINDOWS}
-                value={isMonth ? "month" : "rolling"}
-                change={(word) => change({ isMonth: word === "month" })}
+                optionLabels={WINDOW_LABELS}
+                value={isCalendarMonth ? "month" : "rolling"}
+                change={(windowType) => change({ isCalendarMonth: windowType === "month" })}
               />
-              {isMonth ? (
-                <ZoneField
+              {isCalendarMonth ? (
+                <TimeZoneField
                   label="Time zone"
                   name="time_zone"
                   problems={problems}
-                  empty="UTC"
+                  placeholder="UTC"
                   value={draft.time_zone}
                   change={(time_zone) => change({ time_zone })}
                 />
@@ -137,16 +144,16 @@ export function ObjectiveForm({
               label="Notify"
               name="notify"
               problems={problems}
-              empty="Use routes or default channels"
+              placeholder="Use routes or default channels"
               value={draft.notify}
               change={(notify) => change({ notify })}
             />
-            <CheckField
+            <CheckboxField
               label="Alert when the error budget burns too fast"
               value={draft.alerts}
               change={(alerts) => change({ alerts })}
             />
-            <CheckField
+            <CheckboxField
               label="Include maintenance windows in the SLO"
               value={draft.count_maintenance}
               change={(count_maintenance) => change({ count_maintenance })}

@@ -1,4 +1,4 @@
-// One objective in the list, with its budget and burn rates.
+// A row in the SLO list, with the error budget and burn rates.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
@@ -8,12 +8,12 @@ import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { href } from "../routes";
 import { duration, milliseconds, percent, plural, span } from "../time";
-import { budgetBadge, budgetText, exactPercent } from "./budget";
+import { budgetBadge, describeBudget, exactPercent } from "./budget";
 import { BudgetCurve } from "./budget-curve";
 import { ObjectiveForm } from "./objective-form";
-import { selectionText } from "../parts/monitor-selection";
+import { describeSelection } from "../parts/monitor-selection";
 
-function goalText({
+function describeTarget({
   target,
   latency,
   window,
@@ -23,23 +23,31 @@ function goalText({
 }: Objective): string {
   const period =
     window === "month" ? `each month (${time_zone ?? "UTC"})` : `over ${duration(window)}`;
-  return `${target}% ${latency ? `within ${duration(latency)}` : "uptime"} ${period}${count_maintenance ? ", including maintenance" : ""}${alerts ? "" : ", no alerts"}`;
+  const indicator = latency ? `within ${duration(latency)}` : "uptime";
+
+  const clauses = [`${target}% ${indicator} ${period}`];
+  if (count_maintenance) clauses.push("including maintenance");
+  if (!alerts) clauses.push("no alerts");
+  return clauses.join(", ");
 }
 
-function gapText({ state }: Objective): string {
-  if (!state)
+function missingDataWarning({ state }: Objective): string {
+  if (!state) {
     return "Calculating the error budget. If this takes more than a few seconds, check that the scheduler is running.";
+  }
   if (state.monitors === 0) return "This SLO does not match any monitors.";
+
   return state.monitors_without_data > 0
     ? `No data from ${state.monitors_without_data} of ${plural(state.monitors, "monitor")}.`
     : "";
 }
 
-function Figures({ state }: { state: ObjectiveState }): JSX.Element {
+function BudgetStats({ state }: { state: ObjectiveState }): JSX.Element {
   const { status, left, achieved, measured, unknown_seconds } = state.budget;
-  const rates = Object.entries(state.burn_rates).sort(
+  const burnRates = Object.entries(state.burn_rates).sort(
     ([a], [b]) => milliseconds(a) - milliseconds(b),
   );
+
   return (
     <div class="budget-figures">
       <dl class="budget">
@@ -62,7 +70,7 @@ function Figures({ state }: { state: ObjectiveState }): JSX.Element {
         </div>
         <div class="burn">
           <dt>Burn rate</dt>
-          {rates.map(([window, rate]) => (
+          {burnRates.map(([window, rate]) => (
             <dd key={window}>
               <b>{rate?.toFixed(rate < 100 ? 1 : 0) ?? "–"}</b> <small>{duration(window)}</small>
             </dd>
@@ -74,28 +82,30 @@ function Figures({ state }: { state: ObjectiveState }): JSX.Element {
   );
 }
 
-export function ObjectiveLine({
-  objective,
-  reload,
-}: {
+interface ObjectiveRowProps {
   objective: Objective;
   reload: () => void;
-}): JSX.Element {
-  const [isOpen, setOpen] = useState(false);
+}
+
+export function ObjectiveRow({ objective, reload }: ObjectiveRowProps): JSX.Element {
+  const [isEditing, setEditing] = useState(false);
   const { id, name, title, state } = objective;
-  const [look, word] = budgetBadge(objective);
+  const [badgeState, badgeLabel] = budgetBadge(objective);
+
   const remove = async (): Promise<void> => {
     await api.DELETE("/objectives/{id}", byId(id));
     reload();
   };
+
   return (
     <li id={id} class="channel objective">
       <div class="grow">
         <span class="resource-name">
-          <b>{title ?? name}</b> {title && <small>{name}</small>} <Badge state={look}>{word}</Badge>
+          <b>{title ?? name}</b> {title && <small>{name}</small>}{" "}
+          <Badge state={badgeState}>{badgeLabel}</Badge>
         </span>
         <small class="message">
-          {goalText(objective)}: {selectionText(objective)}
+          {describeTarget(objective)}: {describeSelection(objective)}
         </small>
       </div>
       {mayEdit(objective.labels.team) && (
@@ -103,8 +113,8 @@ export function ObjectiveLine({
           <button
             type="button"
             class="button small"
-            aria-expanded={isOpen}
-            onClick={() => setOpen(!isOpen)}
+            aria-expanded={isEditing}
+            onClick={() => setEditing(!isEditing)}
           >
             Edit
           </button>
@@ -117,16 +127,17 @@ export function ObjectiveLine({
           </Action>
         </span>
       )}
-      {state && <Figures state={state} />}
+      {state && <BudgetStats state={state} />}
       <p class="budget-text">
-        {budgetText(objective)} <span class="hint caution">{gapText(objective)}</span>{" "}
+        {describeBudget(objective)}{" "}
+        <span class="hint caution">{missingDataWarning(objective)}</span>{" "}
         {state?.incident && <a href={href(`/incidents/${state.incident}`)}>View incident</a>}
       </p>
-      {isOpen && (
+      {isEditing && (
         <ObjectiveForm
-          stored={objective}
+          existing={objective}
           close={() => {
-            setOpen(false);
+            setEditing(false);
             reload();
           }}
         />

@@ -1,35 +1,39 @@
-// Who can see a status page, and where.
+// Status page settings for visibility, passwords, custom domains and embedding.
 import type { JSX } from "preact";
 import type { StatusPage } from "../api/types";
-import type { Change } from "../parts/use-draft";
+import type { UpdateDraft } from "../parts/use-draft";
 import { Field, type Problems } from "../parts/form";
-import { CheckField, TextField } from "../parts/inputs";
+import { CheckboxField, TextField } from "../parts/inputs";
 import { Picker } from "../parts/picker";
 
-export type Access = Pick<
+export type AccessSettings = Pick<
   StatusPage,
   "published" | "host" | "networks" | "embed_in" | "password"
 > & { remove_password?: boolean };
 
-const NEW_PASSWORD = "Changing the password signs out all visitors. Existing subscribers are kept.";
-const FIRST_PASSWORD =
+const CHANGE_PASSWORD_HINT =
+  "Changing the password signs out all visitors. Existing subscribers are kept.";
+
+const SET_PASSWORD_HINT =
   "At least 8 characters. The password also protects feeds, badges and new subscriptions.";
+
+interface AccessFieldsProps {
+  value: AccessSettings;
+  change: UpdateDraft<AccessSettings>;
+  problems: Problems;
+  isProtected: boolean;
+}
 
 export const AccessFields = ({
   value,
   change,
   problems,
   isProtected,
-}: {
-  value: Access;
-  change: Change<Access>;
-  problems: Problems;
-  isProtected: boolean;
-}): JSX.Element => (
+}: AccessFieldsProps): JSX.Element => (
   <fieldset>
     <legend>Access</legend>
     <div class="field">
-      <CheckField
+      <CheckboxField
         label="Published"
         value={value.published}
         change={(published) => change({ published })}
@@ -40,7 +44,7 @@ export const AccessFields = ({
         label="Password"
         name="password"
         problems={problems}
-        hint={isProtected ? NEW_PASSWORD : FIRST_PASSWORD}
+        hint={isProtected ? CHANGE_PASSWORD_HINT : SET_PASSWORD_HINT}
       >
         <input
           type="password"
@@ -53,7 +57,7 @@ export const AccessFields = ({
     )}
     {isProtected && (
       <div class="field">
-        <CheckField
+        <CheckboxField
           label="Remove the password"
           value={value.remove_password ?? false}
           change={(remove_password) => change({ remove_password })}
@@ -70,7 +74,7 @@ export const AccessFields = ({
       change={(host) => change({ host })}
     />
     <Picker
-      free
+      allowCustom
       options={[]}
       label="IP allowlist"
       name="networks"
@@ -80,7 +84,7 @@ export const AccessFields = ({
       change={(networks) => change({ networks })}
     />
     <Picker
-      free
+      allowCustom
       options={[]}
       label="Allow embedding on"
       name="embed_in"

@@ -1,41 +1,42 @@
-// The logo, the colour and the links of a status page.
+// Status page settings for the logo, brand colour and links.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { StatusPage } from "../api/types";
 import { LOGO_TYPES, readLogo } from "./logo";
-import type { Change } from "../parts/use-draft";
+import type { UpdateDraft } from "../parts/use-draft";
 import { Field, type Problems } from "../parts/form";
 import { TextField } from "../parts/inputs";
-import { Ordered } from "../parts/ordered-field-list";
+import { OrderedFieldList } from "../parts/ordered-field-list";
 
 const EXAMPLE_COLOUR = "#0a7c5a";
 
 type Appearance = Pick<StatusPage, "logo" | "colour" | "links">;
 
-export function AppearanceFields({
-  value,
-  change,
-  problems,
-}: {
+interface AppearanceFieldsProps {
   value: Appearance;
-  change: Change<Appearance>;
+  change: UpdateDraft<Appearance>;
   problems: Problems;
-}): JSX.Element {
-  const [unreadable, setUnreadable] = useState<Problems>({});
-  const choose = async (input: HTMLInputElement): Promise<void> => {
+}
+
+export function AppearanceFields({ value, change, problems }: AppearanceFieldsProps): JSX.Element {
+  const [logoProblems, setLogoProblems] = useState<Problems>({});
+
+  const handleLogoUpload = async (input: HTMLInputElement): Promise<void> => {
     try {
       if (input.files?.[0]) change({ logo: await readLogo(input.files[0]) });
-      setUnreadable({});
+      setLogoProblems({});
     } catch (error) {
-      setUnreadable({ logo: (error as Error).message });
+      setLogoProblems({ logo: (error as Error).message });
     }
     input.value = "";
   };
-  const digits =
+
+  const hexDigits =
     value.colour
       ?.trim()
       .replace("#", "")
       .replace(/^(.)(.)(.)$/, "$1$1$2$2$3$3") ?? "";
+
   return (
     <fieldset>
       <legend>Appearance</legend>
@@ -44,13 +45,13 @@ export function AppearanceFields({
           <Field
             label="Logo"
             name="logo"
-            problems={{ ...problems, ...unreadable }}
+            problems={{ ...problems, ...logoProblems }}
             hint="PNG, JPEG, GIF, WebP or SVG."
           >
             <input
               type="file"
               accept={LOGO_TYPES}
-              onChange={(event) => choose(event.currentTarget)}
+              onChange={(event) => handleLogoUpload(event.currentTarget)}
             />
           </Field>
           {value.logo && (
@@ -75,23 +76,23 @@ export function AppearanceFields({
           <input
             type="color"
             aria-label="Colour picker"
-            value={/^[\da-f]{6}$/i.test(digits) ? `#${digits}` : EXAMPLE_COLOUR}
+            value={/^[\da-f]{6}$/i.test(hexDigits) ? `#${hexDigits}` : EXAMPLE_COLOUR}
             onInput={(event) => change({ colour: event.currentTarget.value })}
           />
         </div>
       </div>
-      <Ordered
-        noun="Link"
-        add="Add a link"
+      <OrderedFieldList
+        itemLabel="Link"
+        addLabel="Add a link"
         value={value.links}
         change={(links) => change({ links })}
-        blank={{ title: "", url: "" }}
+        emptyItem={{ title: "", url: "" }}
       >
-        {(link, changeLink, place) => (
+        {(link, changeLink, index) => (
           <div class="field-row">
             <TextField
               label="Link text"
-              name={`links[${place}].title`}
+              name={`links[${index}].title`}
               problems={problems}
               example="Support"
               value={link.title}
@@ -99,7 +100,7 @@ export function AppearanceFields({
             />
             <TextField
               label="Link URL"
-              name={`links[${place}].url`}
+              name={`links[${index}].url`}
               problems={problems}
               example="example.com/support"
               value={link.url}
@@ -107,7 +108,7 @@ export function AppearanceFields({
             />
           </div>
         )}
-      </Ordered>
+      </OrderedFieldList>
     </fieldset>
   );
 }

@@ -1,4 +1,4 @@
-// What a status page shows: components, response times and repeating maintenance.
+// Status page settings for components, response times and recurring maintenance.
 import type { JSX } from "preact";
 import { useAll } from "../api/load";
 import {
@@ -9,26 +9,26 @@ import {
   partWordValues,
 } from "../api/types";
 import { COMPONENT_STATES } from "./posts";
-import type { Change } from "../parts/use-draft";
+import type { UpdateDraft } from "../parts/use-draft";
 import type { Problems } from "../parts/form";
 import { SelectField, TextField } from "../parts/inputs";
-import { Ordered } from "../parts/ordered-field-list";
+import { OrderedFieldList } from "../parts/ordered-field-list";
 import { MonitorPicker } from "../parts/resource-pickers";
 
-export type Content = Pick<
+export type ContentSettings = Pick<
   StatusPage,
   "parts" | "groups" | "response_times" | "maintenance" | "outage_delay"
 >;
 
 interface FieldsProps {
-  value: Content;
-  change: Change<Content>;
+  value: ContentSettings;
+  change: UpdateDraft<ContentSettings>;
   problems: Problems;
 }
 
-export const COMPONENT: StatusPagePart = { name: "", monitors: [], state: "automatic" };
+export const EMPTY_COMPONENT: StatusPagePart = { name: "", monitors: [], state: "automatic" };
 
-const NOTICES: Record<MaintenanceNotice, string> = {
+const MAINTENANCE_NOTICE_LABELS: Record<MaintenanceNotice, string> = {
   hidden: "Don't announce",
   unnamed: "Announce as “Scheduled maintenance”",
   named: "Announce with the maintenance window's name",
@@ -37,103 +37,106 @@ const NOTICES: Record<MaintenanceNotice, string> = {
 export const ComponentFields = ({ value, change, problems }: FieldsProps): JSX.Element => (
   <fieldset>
     <legend>Components</legend>
-    <Components
-      at=""
+    <ComponentList
+      pathPrefix=""
       value={value.parts}
       change={(parts) => change({ parts })}
       problems={problems}
     />
-    <Ordered
-      noun="Group"
-      add="Add a group"
+    <OrderedFieldList
+      itemLabel="Group"
+      addLabel="Add a group"
       value={value.groups}
       change={(groups) => change({ groups })}
-      blank={{ name: "", parts: [COMPONENT] }}
+      emptyItem={{ name: "", parts: [EMPTY_COMPONENT] }}
     >
-      {(group, changeGroup, place) => (
+      {(group, changeGroup, index) => (
         <>
           <TextField
             label="Group"
-            name={`groups[${place}].name`}
+            name={`groups[${index}].name`}
             problems={problems}
             example="Payments"
             value={group.name}
             change={(name) => changeGroup({ name })}
           />
-          <Components
-            at={`groups[${place}].`}
+          <ComponentList
+            pathPrefix={`groups[${index}].`}
             value={group.parts}
             change={(parts) => changeGroup({ parts })}
             problems={problems}
           />
         </>
       )}
-    </Ordered>
+    </OrderedFieldList>
   </fieldset>
 );
 
-const Components = ({
-  at,
-  value,
-  change,
-  problems,
-}: {
-  at: string;
+interface ComponentListProps {
+  pathPrefix: string;
   value: StatusPagePart[];
   change: (parts: StatusPagePart[]) => void;
   problems: Problems;
-}): JSX.Element => (
-  <Ordered
-    noun="Component"
-    add={at ? "Add a component to this group" : "Add a component"}
+}
+
+const ComponentList = ({
+  pathPrefix,
+  value,
+  change,
+  problems,
+}: ComponentListProps): JSX.Element => (
+  <OrderedFieldList
+    itemLabel="Component"
+    addLabel={pathPrefix ? "Add a component to this group" : "Add a component"}
     value={value}
     change={change}
-    blank={COMPONENT}
+    emptyItem={EMPTY_COMPONENT}
   >
-    {(part, changePart, place) => (
+    {(component, changeComponent, index) => (
       <>
         <div class="field-row">
           <TextField
             label="Component"
-            name={`${at}parts[${place}].name`}
+            name={`${pathPrefix}parts[${index}].name`}
             problems={problems}
             example="Payments API"
-            value={part.name}
-            change={(name) => changePart({ name })}
+            value={component.name}
+            change={(name) => changeComponent({ name })}
           />
           <SelectField
             label="Status"
-            name={`${at}parts[${place}].state`}
+            name={`${pathPrefix}parts[${index}].state`}
             problems={problems}
             options={partWordValues}
-            words={COMPONENT_STATES}
-            value={part.state ?? "automatic"}
-            change={(state) => changePart({ state })}
+            optionLabels={COMPONENT_STATES}
+            value={component.state ?? "automatic"}
+            change={(state) => changeComponent({ state })}
           />
         </div>
         <MonitorPicker
-          isOwn
+          ownTeamsOnly
           label="Monitors"
-          name={`${at}parts[${place}].monitors`}
+          name={`${pathPrefix}parts[${index}].monitors`}
           problems={problems}
-          value={part.monitors ?? []}
-          change={(monitors) => changePart({ monitors })}
+          value={component.monitors ?? []}
+          change={(monitors) => changeComponent({ monitors })}
           hint={
-            part.monitors?.length
+            component.monitors?.length
               ? "Visitors never see these names."
               : "With no monitors, set the status manually or with an incident post."
           }
         />
       </>
     )}
-  </Ordered>
+  </OrderedFieldList>
 );
 
-export function ExtraFields({ value, change, problems }: FieldsProps): JSX.Element {
+export function DisplayFields({ value, change, problems }: FieldsProps): JSX.Element {
   const regions = useAll("/regions").data?.map((region) => region.name) ?? [];
-  const unused = regions.find((name) =>
+  const firstUnusedRegion = regions.find((name) =>
     value.response_times.every(({ region }) => region !== name),
   );
+
   return (
     <>
       <TextField
@@ -151,27 +154,27 @@ export function ExtraFields({ value, change, problems }: FieldsProps): JSX.Eleme
           Optional. The page charts the first monitor of each component in the regions that you add.
           Visitors see only your labels.
         </p>
-        <Ordered
-          noun="Region"
-          add="Add a region"
+        <OrderedFieldList
+          itemLabel="Region"
+          addLabel="Add a region"
           value={value.response_times}
           change={(response_times) => change({ response_times })}
-          blank={{ region: unused ?? "", label: "" }}
+          emptyItem={{ region: firstUnusedRegion ?? "", label: "" }}
         >
-          {({ region, label }, changeRegion, place) => (
+          {({ region, label }, changeRegion, index) => (
             <div class="field-row">
               <SelectField
                 label="Region"
-                name={`response_times[${place}].region`}
+                name={`response_times[${index}].region`}
                 problems={problems}
                 options={[...new Set([...regions, region])]}
-                words={{ "": "Choose one" }}
+                optionLabels={{ "": "Choose one" }}
                 value={region}
                 change={(region) => changeRegion({ region })}
               />
               <TextField
                 label="Public label"
-                name={`response_times[${place}].label`}
+                name={`response_times[${index}].label`}
                 problems={problems}
                 example="Europe"
                 value={label}
@@ -179,7 +182,7 @@ export function ExtraFields({ value, change, problems }: FieldsProps): JSX.Eleme
               />
             </div>
           )}
-        </Ordered>
+        </OrderedFieldList>
       </fieldset>
       <fieldset>
         <legend>Scheduled maintenance</legend>
@@ -188,7 +191,7 @@ export function ExtraFields({ value, change, problems }: FieldsProps): JSX.Eleme
           name="maintenance"
           problems={problems}
           options={maintenanceNoticeValues}
-          words={NOTICES}
+          optionLabels={MAINTENANCE_NOTICE_LABELS}
           value={value.maintenance}
           change={(maintenance) => change({ maintenance })}
           hint="Applies to recurring maintenance windows that affect a component. Subscribers are notified up to 7 days before each occurrence. Existing announcements remain until you delete them."

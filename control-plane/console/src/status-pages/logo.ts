@@ -1,14 +1,14 @@
-// Turns a chosen file into a logo that the API takes.
+// Converts an uploaded image into a status page logo.
 const MAX_FILE_BYTES = 20 * 1024 * 1024;
-/** 64 KiB in Base64. */
+/** The API's limit of 64 KiB, after Base64 encoding. */
 const MAX_URL_LENGTH = 87_380;
-/** The size at which a status page shows it. */
-const BOX = { width: 200, height: 44 };
+/** The logo's display size on a status page, in CSS pixels. */
+const LOGO_SIZE = { width: 200, height: 44 };
 const PIXEL_RATIOS = [3, 2, 1];
 
 export const LOGO_TYPES = "image/png,image/jpeg,image/gif,image/webp,image/svg+xml";
 
-const dataUrl = (file: File): Promise<string> =>
+const readAsDataUrl = (file: File): Promise<string> =>
   new Promise((resolve, reject) => {
     const reader = new FileReader();
     reader.onload = () => resolve(String(reader.result));
@@ -16,8 +16,9 @@ const dataUrl = (file: File): Promise<string> =>
     reader.readAsDataURL(file);
   });
 
-function shrunk(image: HTMLImageElement, ratio: number): string {
-  const scale = ratio * Math.min(BOX.width / image.width, BOX.height / image.height);
+function resizeToDataUrl(image: HTMLImageElement, pixelRatio: number): string {
+  const scale =
+    pixelRatio * Math.min(LOGO_SIZE.width / image.width, LOGO_SIZE.height / image.height);
   const canvas = Object.assign(document.createElement("canvas"), {
     width: Math.ceil(image.width * scale),
     height: Math.ceil(image.height * scale),
@@ -28,16 +29,21 @@ function shrunk(image: HTMLImageElement, ratio: number): string {
   return canvas.toDataURL("image/png");
 }
 
-/** A `data:` URL. An image that is too large is shrunk. */
+/** Returns the image as a `data:` URL, scaled down if it exceeds the size limit. */
 export async function readLogo(file: File): Promise<string> {
-  if (file.size > MAX_FILE_BYTES)
+  if (file.size > MAX_FILE_BYTES) {
     throw new Error(`${file.name} is larger than ${MAX_FILE_BYTES / 1024 / 1024} MiB.`);
-  const image = Object.assign(new Image(), { src: await dataUrl(file) });
+  }
+
+  const image = Object.assign(new Image(), { src: await readAsDataUrl(file) });
   await image.decode().catch(() => Promise.reject(new Error(`${file.name} is not an image.`)));
-  if (image.src.length <= MAX_URL_LENGTH && LOGO_TYPES.split(",").includes(file.type))
+  if (image.src.length <= MAX_URL_LENGTH && LOGO_TYPES.split(",").includes(file.type)) {
     return image.src;
+  }
+
   return (
-    PIXEL_RATIOS.map((ratio) => shrunk(image, ratio)).find((url) => url.length <= MAX_URL_LENGTH) ??
-    image.src
+    PIXEL_RATIOS.map((pixelRatio) => resizeToDataUrl(image, pixelRatio)).find(
+      (url) => url.length <= MAX_URL_LENGTH,
+    ) ?? image.src
   );
 }

@@ -1,29 +1,29 @@
-// The fields that the forms of posts share.
+// Fields shared by the status page post forms.
 import type { JSX } from "preact";
 import type { PostKind, StatusPage } from "../api/types";
 import {
   COMPONENT_STATES,
   IMPACTS,
   type Impact,
-  STATES,
-  type ShownState,
-  componentsOf,
+  STATES_BY_KIND,
+  type DisplayState,
+  pageComponents,
   impactAfter,
   stateNames,
 } from "./posts";
-import type { Change } from "../parts/use-draft";
+import type { UpdateDraft } from "../parts/use-draft";
 import { Field, type Problems } from "../parts/form";
-import { CheckGroup, LOCAL_ZONE, SelectField, TextField, TimeField } from "../parts/inputs";
+import { CheckboxGroup, LOCAL_ZONE, SelectField, TextField, TimeField } from "../parts/inputs";
 
-export interface Subject {
+export interface PostDetails {
   title: string;
   parts: string[];
   from: string;
   to: string;
 }
 
-export interface News {
-  state: ShownState;
+export interface UpdateContent {
+  state: DisplayState;
   impact?: Impact | null;
   text: string;
 }
@@ -31,19 +31,23 @@ export interface News {
 interface FieldsProps<T> {
   kind: PostKind;
   value: T;
-  change: Change<T>;
+  change: UpdateDraft<T>;
   problems: Problems;
 }
 
-export function SubjectFields({
+export function PostDetailsFields({
   kind,
   page,
   value,
   change,
   problems,
-}: FieldsProps<Subject> & { page?: StatusPage }): JSX.Element {
+}: FieldsProps<PostDetails> & { page?: StatusPage }): JSX.Element {
   const { parts } = value;
-  const all = new Set([...componentsOf(page).map((part) => part.name), ...parts]);
+  const componentNames = new Set([
+    ...pageComponents(page).map((component) => component.name),
+    ...parts,
+  ]);
+
   return (
     <>
       <div class="field-row">
@@ -73,10 +77,10 @@ export function SubjectFields({
           />
         )}
       </div>
-      {all.size > 0 && (
-        <CheckGroup
+      {componentNames.size > 0 && (
+        <CheckboxGroup
           label="Affected components"
-          options={[...all]}
+          options={[...componentNames]}
           value={parts}
           change={(parts) => change({ parts })}
         />
@@ -85,38 +89,38 @@ export function SubjectFields({
   );
 }
 
-/** `at` is what comes before the names of the fields in the API's errors. */
-export const NewsFields = ({
+/** `pathPrefix`, such as `updates[0].`, maps the API's validation errors to these fields. */
+export const UpdateFields = ({
   kind,
-  at = "",
+  pathPrefix = "",
   value,
   change,
   problems,
-}: FieldsProps<News> & { at?: string }): JSX.Element => (
+}: FieldsProps<UpdateContent> & { pathPrefix?: string }): JSX.Element => (
   <div class="post-news">
     <SelectField
       label="Status"
-      name={`${at}state`}
+      name={`${pathPrefix}state`}
       problems={problems}
-      options={STATES[kind]}
-      words={stateNames(kind)}
+      options={STATES_BY_KIND[kind]}
+      optionLabels={stateNames(kind)}
       value={value.state}
       change={(state) => change({ state })}
     />
     {kind === "incident" && (
       <SelectField
         label="Impact"
-        name={`${at}impact`}
+        name={`${pathPrefix}impact`}
         problems={problems}
         options={IMPACTS}
-        words={COMPONENT_STATES}
+        optionLabels={COMPONENT_STATES}
         value={impactAfter([value])}
         change={(impact) => change({ impact })}
       />
     )}
     <Field
       label="Message"
-      name={`${at}text`}
+      name={`${pathPrefix}text`}
       problems={problems}
       hint="Supports Markdown, such as **bold**, *italic* and [a link](https://example.com)."
     >

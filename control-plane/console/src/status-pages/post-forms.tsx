@@ -1,24 +1,37 @@
-// Writes a post, adds an update to it, and corrects it.
+// Forms to create, update and edit status page posts.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { live } from "../api/board";
 import { api, byId, now } from "../api/client";
 import type { Incident, PostKind, StatusPage, StatusPost } from "../api/types";
-import { STATES, componentsOf, impactAfter, sentState, shownState, stateOf } from "./posts";
-import { instant, wallTime } from "../datetime-local";
+import {
+  STATES_BY_KIND,
+  pageComponents,
+  impactAfter,
+  toApiState,
+  toDisplayState,
+  currentPostState,
+} from "./posts";
+import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
 import { useDraft } from "../parts/use-draft";
 import { Form, Tabs } from "../parts/form";
 import { SelectField, TimeField } from "../parts/inputs";
-import { Repeated } from "../parts/field-list";
-import { type News, NewsFields, type Subject, SubjectFields } from "./post-fields";
+import { FieldList } from "../parts/field-list";
+import {
+  type UpdateContent,
+  UpdateFields,
+  type PostDetails,
+  PostDetailsFields,
+} from "./post-fields";
 
-const KINDS = [
+const KIND_OPTIONS = [
   ["incident", "Incident"],
   ["maintenance", "Scheduled maintenance"],
 ] as const;
+
 const HOUR_MS = 3_600_000;
 
-const shownFields = (kind: PostKind): string[] => [
+const inlineErrorFields = (kind: PostKind): string[] => [
   "page",
   "title",
   "starts_at",
@@ -26,56 +39,72 @@ const shownFields = (kind: PostKind): string[] => [
   ...(kind === "maintenance" ? ["ends_at"] : []),
 ];
 
-/** The components of a page that have the monitor of an incident, also after a rename. */
-function affected(page?: StatusPage, incident?: Incident): string[] {
+/** Returns the components that include the incident's monitor, using the monitor's current name. */
+function affectedComponents(page?: StatusPage, incident?: Incident): string[] {
   const name = incident && live.value?.items.get(incident.subject.id)?.name;
-  return componentsOf(page)
-    .filter((part) => name && part.monitors?.includes(name))
-    .map((part) => part.name);
+  return pageComponents(page)
+    .filter((component) => name && component.monitors?.includes(name))
+    .map((component) => component.name);
 }
 
-function startOf(kind: PostKind): {
+function defaultsForKind(kind: PostKind): {
   kind: PostKind;
-  state: News["state"];
+  state: UpdateContent["state"];
   from: string;
   to: string;
 } {
-  const start = now() + (kind === "maintenance" ? 24 * HOUR_MS : 0);
-  return { kind, state: STATES[kind][0], from: wallTime(start), to: wallTime(start + HOUR_MS) };
+  const startsAt = now() + (kind === "maintenance" ? 24 * HOUR_MS : 0);
+  return {
+    kind,
+    state: STATES_BY_KIND[kind][0],
+    from: toDateTimeLocal(startsAt),
+    to: toDateTimeLocal(startsAt + HOUR_MS),
+  };
 }
 
-export function NewPost({
-  pages,
-  incident,
-  done,
-}: {
+interface NewPostFormProps {
   pages: StatusPage[];
   incident?: Incident;
-  done: () => void;
-}): JSX.Element {
-  const [draft, change] = useDraft<Subject & News & { kind: PostKind; page: string }>(() => {
-    const page = pages.find((one) => affected(one, incident).length > 0) ?? pages[0];
-    const parts = affected(page, incident);
-    const start = startOf("incident");
-    if (incident) start.from = wallTime(incident.started_at);
-    if (incident?.end?.kind === "recovered") start.state = "over";
-    const impact: News["impact"] = incident?.verdict === "degraded" ? "degraded" : "disrupted";
-    return {
-      ...start,
-      impact,
-      page: page?.name ?? "",
-      parts,
-      title: parts.length > 0 ? `Issues with ${parts.join(", ")}` : "",
-      text: "",
-    };
-  });
+  onDone: () => void;
+}
+
+export function NewPostForm({ pages, incident, onDone }: NewPostFormProps): JSX.Element {
+  const [draft, change] = useDraft<PostDetails & UpdateContent & { kind: PostKind; page: string }>(
+    () => {
+      const page =
+        pages.find((candidate) => affectedComponents(candidate, incident).length > 0) ?? pages[0];
+      const parts = affectedComponents(page, incident);
+      const defaults = defaultsForKind("incident");
+      if (incident) defaults.from = toDateTimeLocal(incident.started_at);
+      if (incident?.end?.kind === "recovered") defaults.state = "over";
+
+      const impact: UpdateContent["impact"] =
+        incident?.verdict === "degraded" ? "degraded" : "disrupted";
+
+      return {
+        ...defaults,
+        impact,
+        page: page?.name ?? "",
+        parts,
+        title: parts.length > 0 ? `Issues with ${parts.join(", ")}` : "",
+        text: "",
+      };
+    },
+  );
+
   const { page, kind, title, parts, state, text } = draft;
-  const named = (name: string): StatusPage | undefined => pages.find((one) => one.name === name);
-  const send = async (): Promise<void> => {
+
+  const findPage = (name: string): StatusPage | undefined =>
+    pages.find((candidate) => candidate.name === name);
+
+  const handleSubmit = async (): Promise<void> => {
     const starts_at =
-      incident && draft.from === wallTime(incident.started_at) ? undefined : instant(draft.from);
-    const ends_at = kind === "maintenance" ? instant(draft.to) : undefined;
-    // A post that is written afterwards lasts as long as its incident did.
+      incident && draft.from === toDateTimeLocal(incident.started_at)
+        ? undefined
+        : fromDateTimeLocal(draft.from);
+    const ends_at = kind === "maintenance" ? fromDateTimeLocal(draft.to) : undefined;
+
+    // If the incident is already resolved, backdate the update to the time of resolution.
     const at = state === "over" ? incident?.resolved_at : undefined;
     const impact = kind === "incident" ? draft.impact : undefined;
     await api.POST("/status-posts", {
@@ -87,42 +116,47 @@ export function NewPost({
         starts_at,
         ends_at,
         incident_id: incident?.id,
-        updates: [{ at, ...sentState(state), impact, text }],
+        updates: [{ at, ...toApiState(state), impact, text }],
       },
     });
-    done();
+    onDone();
   };
+
   return (
-    <Form send={send} submit="Post" cancel={done} shown={shownFields(kind)}>
+    <Form send={handleSubmit} submit="Post" cancel={onDone} shown={inlineErrorFields(kind)}>
       {(problems) => (
         <>
           {!incident && (
             <Tabs
               label="Type"
               value={kind}
-              options={KINDS}
-              choose={(next) => change(startOf(next))}
+              options={KIND_OPTIONS}
+              choose={(newKind) => change(defaultsForKind(newKind))}
             />
           )}
           <SelectField
             label="Page"
             name="page"
             problems={problems}
-            options={pages.map((one) => one.name)}
-            words={Object.fromEntries(pages.map((one) => [one.name, one.title]))}
+            options={pages.map((candidate) => candidate.name)}
+            optionLabels={Object.fromEntries(
+              pages.map((candidate) => [candidate.name, candidate.title]),
+            )}
             value={page}
-            change={(next) => change({ page: next, parts: affected(named(next), incident) })}
+            change={(pageName) =>
+              change({ page: pageName, parts: affectedComponents(findPage(pageName), incident) })
+            }
           />
-          <SubjectFields
+          <PostDetailsFields
             kind={kind}
-            page={named(page)}
+            page={findPage(page)}
             value={draft}
             change={change}
             problems={problems}
           />
-          <NewsFields
+          <UpdateFields
             kind={kind}
-            at="updates[0]."
+            pathPrefix="updates[0]."
             value={draft}
             change={change}
             problems={problems}
@@ -133,125 +167,127 @@ export function NewPost({
   );
 }
 
-export function NewUpdate({
-  post,
-  first = {},
-  done,
-}: {
+interface NewUpdateFormProps {
   post: StatusPost;
-  first?: Partial<News>;
-  done: () => void;
-}): JSX.Element {
-  // Until a state is chosen, it follows the post, which a colleague may update.
-  const [typed, change] = useDraft(() => first);
-  const news = {
-    state: typed.state ?? stateOf(post, now()),
-    impact: typed.impact ?? impactAfter(post.updates),
-    text: typed.text ?? "",
+  initial?: Partial<UpdateContent>;
+  onDone: () => void;
+}
+
+export function NewUpdateForm({ post, initial = {}, onDone }: NewUpdateFormProps): JSX.Element {
+  // Untouched fields follow the latest version of the post, which another user may update.
+  const [edits, change] = useDraft(() => initial);
+  const update = {
+    state: edits.state ?? currentPostState(post, now()),
+    impact: edits.impact ?? impactAfter(post.updates),
+    text: edits.text ?? "",
   };
-  const send = async (): Promise<void> => {
+
+  const handleSubmit = async (): Promise<void> => {
     await api.POST("/status-posts/{id}/updates", {
       ...byId(post.id),
-      body: { ...sentState(news.state), impact: typed.impact, text: news.text },
+      body: { ...toApiState(update.state), impact: edits.impact, text: update.text },
     });
-    done();
+    onDone();
   };
+
   return (
-    <Form send={send} submit="Post" cancel={done} shown={["state", "text"]}>
+    <Form send={handleSubmit} submit="Post" cancel={onDone} shown={["state", "text"]}>
       {(problems) => (
-        <NewsFields kind={post.kind} value={news} change={change} problems={problems} />
+        <UpdateFields kind={post.kind} value={update} change={change} problems={problems} />
       )}
     </Form>
   );
 }
 
-export function PostCorrection({
-  post,
-  page,
-  done,
-}: {
+interface EditPostFormProps {
   post: StatusPost;
   page?: StatusPage;
-  done: () => void;
-}): JSX.Element {
+  onDone: () => void;
+}
+
+export function EditPostForm({ post, page, onDone }: EditPostFormProps): JSX.Element {
   const [{ id, revision, kind, ...stored }] = useState(post);
   const [draft, change] = useDraft(() => ({
     title: post.title,
     parts: post.parts,
-    from: wallTime(post.starts_at),
-    to: post.ends_at ? wallTime(post.ends_at) : "",
+    from: toDateTimeLocal(post.starts_at),
+    to: post.ends_at ? toDateTimeLocal(post.ends_at) : "",
   }));
-  const [updates, setUpdates] = useState<(News & { at: string; time: string })[]>(() =>
+
+  const [updates, setUpdates] = useState<(UpdateContent & { at: string; time: string })[]>(() =>
     post.updates.map((update) => ({
       at: update.at,
-      time: wallTime(update.at),
-      state: shownState(update),
+      time: toDateTimeLocal(update.at),
+      state: toDisplayState(update),
       impact: update.impact,
       text: update.text,
     })),
   );
-  const blank = {
+
+  const emptyUpdate = {
     at: new Date(now()).toISOString(),
-    time: wallTime(now()),
-    state: stateOf(post, now()),
+    time: toDateTimeLocal(now()),
+    state: currentPostState(post, now()),
     text: "",
   };
-  const send = async (): Promise<void> => {
+
+  const handleSubmit = async (): Promise<void> => {
     const times = {
-      starts_at: instant(draft.from, stored.starts_at),
-      ends_at: kind === "maintenance" ? instant(draft.to, stored.ends_at) : undefined,
+      starts_at: fromDateTimeLocal(draft.from, stored.starts_at),
+      ends_at: kind === "maintenance" ? fromDateTimeLocal(draft.to, stored.ends_at) : undefined,
     };
     const body = {
       ...times,
       title: draft.title,
       parts: draft.parts,
       updates: updates.map(({ time, at, state, impact, text }) => ({
-        at: instant(time, at),
-        ...sentState(state),
+        at: fromDateTimeLocal(time, at),
+        ...toApiState(state),
         impact,
         text,
       })),
     };
     await api.PATCH("/status-posts/{id}", { ...byId(id, revision), body });
-    done();
+    onDone();
   };
+
   return (
-    <Form send={send} submit="Save" cancel={done} shown={shownFields(kind)}>
+    <Form send={handleSubmit} submit="Save" cancel={onDone} shown={inlineErrorFields(kind)}>
       {(problems) => (
         <>
-          <SubjectFields
+          <PostDetailsFields
             kind={kind}
             page={page}
             value={draft}
             change={change}
             problems={problems}
           />
-          <Repeated
-            noun="Update"
-            add="Add an update without notifying"
-            blank={blank}
+          <FieldList
+            itemLabel="Update"
+            addLabel="Add an update without notifying"
+            emptyItem={emptyUpdate}
             value={updates}
             change={setUpdates}
           >
-            {(update, changeUpdate, place) => (
+            {(update, changeUpdate, index) => (
               <>
                 <TimeField
                   label="Time"
-                  name={`updates[${place}].at`}
+                  name={`updates[${index}].at`}
                   problems={problems}
                   value={update.time}
                   change={(time) => changeUpdate({ time })}
                 />
-                <NewsFields
+                <UpdateFields
                   kind={kind}
-                  at={`updates[${place}].`}
-                  value={{ ...update, impact: impactAfter(updates.slice(0, place + 1)) }}
+                  pathPrefix={`updates[${index}].`}
+                  value={{ ...update, impact: impactAfter(updates.slice(0, index + 1)) }}
                   change={changeUpdate}
                   problems={problems}
                 />
               </>
             )}
-          </Repeated>
+          </FieldList>
           <p class="hint">Subscribers are not notified of edits.</p>
         </>
       )}

@@ -1,4 +1,4 @@
-// The states of posts on status pages, and the components that they name.
+// States, impact levels and components for status page posts.
 import type {
   PostKind,
   PostState,
@@ -8,10 +8,10 @@ import type {
   StatusUpdate,
 } from "../api/types";
 
-/** The API writes `cancelled` as `over` with a flag. */
-export type ShownState = PostState | "cancelled";
+/** The API represents `cancelled` as the state `over` with `cancelled: true`. */
+export type DisplayState = PostState | "cancelled";
 
-const STATE_NAMES: Record<ShownState, string> = {
+const STATE_NAMES: Record<DisplayState, string> = {
   planned: "Scheduled",
   under_way: "In progress",
   looking: "Investigating",
@@ -21,45 +21,47 @@ const STATE_NAMES: Record<ShownState, string> = {
   cancelled: "Cancelled",
 };
 
-export const STATES: Record<PostKind, [ShownState, ...ShownState[]]> = {
+export const STATES_BY_KIND: Record<PostKind, [DisplayState, ...DisplayState[]]> = {
   incident: ["looking", "found", "watching", "over"],
   maintenance: ["planned", "under_way", "over", "cancelled"],
 };
 
-export const shownState = ({
+export const toDisplayState = ({
   state,
   cancelled,
 }: {
   state: PostState;
   cancelled?: boolean;
-}): ShownState => (cancelled ? "cancelled" : state);
+}): DisplayState => (cancelled ? "cancelled" : state);
 
-export const sentState = (state: ShownState): { state: PostState; cancelled?: boolean } =>
+export const toApiState = (state: DisplayState): { state: PostState; cancelled?: boolean } =>
   state === "cancelled" ? { state: "over", cancelled: true } : { state };
 
-/** The state that visitors see at `now`. Planned work begins and ends by itself. */
-export function stateOf(
+/** The state that visitors see at `now`. Scheduled maintenance starts and ends automatically. */
+export function currentPostState(
   { kind, updates, starts_at, ends_at }: StatusPost,
   now: number,
-): ShownState {
-  const was = (state: ShownState): boolean =>
-    updates.some((update) => shownState(update) === state);
-  if (was("cancelled")) return "cancelled";
-  if (was("over")) return "over";
+): DisplayState {
+  const hasReached = (state: DisplayState): boolean =>
+    updates.some((update) => toDisplayState(update) === state);
+
+  if (hasReached("cancelled")) return "cancelled";
+  if (hasReached("over")) return "over";
   if (kind === "incident") return updates.at(-1)?.state ?? "looking";
   if (ends_at && Date.parse(ends_at) <= now) return "over";
-  return was("under_way") || Date.parse(starts_at) <= now ? "under_way" : "planned";
+  return hasReached("under_way") || Date.parse(starts_at) <= now ? "under_way" : "planned";
 }
 
-export const componentsOf = (page?: StatusPage): StatusPagePart[] =>
+export const pageComponents = (page?: StatusPage): StatusPagePart[] =>
   page ? [...page.parts, ...page.groups.flatMap((group) => group.parts)] : [];
 
-export const stateNames = (kind: PostKind): Record<ShownState, string> =>
+export const stateNames = (kind: PostKind): Record<DisplayState, string> =>
   kind === "maintenance" ? { ...STATE_NAMES, over: "Completed" } : STATE_NAMES;
 
 export type Impact = NonNullable<StatusUpdate["impact"]>;
 
 export const IMPACTS: Impact[] = ["disrupted", "degraded"];
+
 export const COMPONENT_STATES = {
   automatic: "Automatic (from monitors)",
   up: "Operational",
@@ -67,6 +69,6 @@ export const COMPONENT_STATES = {
   disrupted: "Outage",
 };
 
-/** The impact after these updates. An update without one leaves it unchanged. */
+/** Returns the most recent impact that any of the updates specifies. */
 export const impactAfter = (updates: { impact?: Impact | null }[]): Impact =>
   updates.findLast(({ impact }) => impact)?.impact ?? "disrupted";

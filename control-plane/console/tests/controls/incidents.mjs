@@ -1,4 +1,4 @@
-// What the pages of incidents leave out.
+// API fields that the incident pages deliberately omit. See coverage.test.mjs.
 export default {
   SilenceChange: {
     without: { incident_id: "It cannot change. A silence gets it on the incident's page." },

@@ -1,11 +1,11 @@
-// Objectives, report schedules and corrections. See coverage.test.mjs.
-const LISTED = { reason: "The list has the same fields." };
-const REPLACED = { reason: "The form sends all fields with PUT." };
+// API coverage exceptions for SLOs, report schedules and corrections. See coverage.test.mjs.
+const COVERED_BY_LIST = { reason: "The list has the same fields." };
+const COVERED_BY_PUT = { reason: "The form sends all fields with PUT." };
 
 export default {
-  "GET /objectives/{id}": LISTED,
-  "GET /report-schedules/{id}": LISTED,
-  "GET /corrections/{id}": LISTED,
-  "PATCH /objectives/{id}": REPLACED,
-  "PATCH /report-schedules/{id}": REPLACED,
+  "GET /objectives/{id}": COVERED_BY_LIST,
+  "GET /report-schedules/{id}": COVERED_BY_LIST,
+  "GET /corrections/{id}": COVERED_BY_LIST,
+  "PATCH /objectives/{id}": COVERED_BY_PUT,
+  "PATCH /report-schedules/{id}": COVERED_BY_PUT,
 };

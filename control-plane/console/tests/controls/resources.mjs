@@ -1,16 +1,16 @@
-// Where the console writes a schema, and what it leaves out. See coverage.test.mjs.
-const LISTED = { reason: "The list has the same fields." };
-const PATCHED = { reason: "The forms use PATCH." };
+// API coverage exceptions for channels, regions and other resources. See coverage.test.mjs.
+const COVERED_BY_LIST = { reason: "The list has the same fields." };
+const COVERED_BY_PATCH = { reason: "The forms use PATCH." };
 
 export default {
-  "GET /agents/{id}": LISTED,
-  "GET /api-tokens/{id}": LISTED,
-  "GET /channels/{id}": LISTED,
-  "GET /enrollment-tokens/{id}": LISTED,
-  "GET /people/{id}": LISTED,
-  "GET /regions/{id}": LISTED,
-  "GET /routes/{id}": LISTED,
-  "GET /secrets/{id}": LISTED,
+  "GET /agents/{id}": COVERED_BY_LIST,
+  "GET /api-tokens/{id}": COVERED_BY_LIST,
+  "GET /channels/{id}": COVERED_BY_LIST,
+  "GET /enrollment-tokens/{id}": COVERED_BY_LIST,
+  "GET /people/{id}": COVERED_BY_LIST,
+  "GET /regions/{id}": COVERED_BY_LIST,
+  "GET /routes/{id}": COVERED_BY_LIST,
+  "GET /secrets/{id}": COVERED_BY_LIST,
   "GET /auth/oidc/begin": { reason: "The sign-in page links to it." },
   "GET /auth/oidc/callback": { reason: "The provider sends the browser there." },
   "GET /groups": {
@@ -27,9 +27,9 @@ export default {
   "GET /overview": { reason: "The board has the same states in fewer bytes." },
   "DELETE /dead-letters/{id}": { reason: "Discard does the same with POST." },
   "PATCH /routes/{id}": { reason: "The form sends the whole route with PUT." },
-  "PUT /channels/{id}": PATCHED,
-  "PUT /regions/{id}": PATCHED,
-  "PUT /secrets/{id}": PATCHED,
+  "PUT /channels/{id}": COVERED_BY_PATCH,
+  "PUT /regions/{id}": COVERED_BY_PATCH,
+  "PUT /secrets/{id}": COVERED_BY_PATCH,
   "POST /tests": { reason: "It is a gate for deployments. People use Check now." },
 
   ChannelConfig: { reason: "A test compares the table of each kind with it." },

@@ -1,53 +1,54 @@
-// The credentials of a monitor, or of a step.
-import { type Option, choicesOf, valueAt, withValue } from "../field";
+// Authentication fields for a monitor or a flow step.
+import { type FieldDefinition, toChoices, valueAt, withValue } from "../field";
 import { withScheme } from "../normalise";
 
-const login = (scheme: string): Option[] => [
-  { at: `${scheme}.username`, label: "Username", as: "text", isRequired: true },
-  { at: `${scheme}.password`, label: "Password", as: "secret", isRequired: true },
+const loginFields = (scheme: string): FieldDefinition[] => [
+  { path: `${scheme}.username`, label: "Username", control: "text", isRequired: true },
+  { path: `${scheme}.password`, label: "Password", control: "secret", isRequired: true },
 ];
 
-const SCHEMES: Record<string, Option[]> = {
+const FIELDS_BY_SCHEME: Record<string, FieldDefinition[]> = {
   bearer: [
     {
-      at: "bearer",
+      path: "bearer",
       label: "Bearer token",
-      as: "secret",
+      control: "secret",
       isRequired: true,
       isWide: true,
-      complete: (text) => text.trim().replace(/^bearer\s+/i, ""),
+      normalise: (text) => text.trim().replace(/^bearer\s+/i, ""),
     },
   ],
-  basic: login("basic"),
+  basic: loginFields("basic"),
   oauth2: [
     {
-      at: "oauth2.token_url",
+      path: "oauth2.token_url",
       label: "Token URL",
       example: "https://login.example.com/oauth/token",
       isRequired: true,
       isWide: true,
-      complete: withScheme,
+      normalise: withScheme,
     },
-    { at: "oauth2.client_id", label: "Client ID", isRequired: true },
-    { at: "oauth2.client_secret", label: "Client secret", as: "secret", isRequired: true },
-    { at: "oauth2.scopes", label: "Scopes", as: "list", example: ["orders.read"] },
-    { at: "oauth2.audience", label: "Audience" },
+    { path: "oauth2.client_id", label: "Client ID", isRequired: true },
+    { path: "oauth2.client_secret", label: "Client secret", control: "secret", isRequired: true },
+    { path: "oauth2.scopes", label: "Scopes", control: "list", example: ["orders.read"] },
+    { path: "oauth2.audience", label: "Audience" },
   ],
-  digest: login("digest"),
+  digest: loginFields("digest"),
   aws_sigv4: [
-    { at: "aws_sigv4.access_key_id", label: "Access key ID", isRequired: true },
+    { path: "aws_sigv4.access_key_id", label: "Access key ID", isRequired: true },
     {
-      at: "aws_sigv4.secret_access_key",
+      path: "aws_sigv4.secret_access_key",
       label: "Secret access key",
-      as: "secret",
+      control: "secret",
       isRequired: true,
     },
-    { at: "aws_sigv4.session_token", label: "Session token", as: "secret" },
-    { at: "aws_sigv4.region", label: "AWS region", example: "eu-west-1", isRequired: true },
-    { at: "aws_sigv4.service", label: "AWS service", example: "execute-api", isRequired: true },
+    { path: "aws_sigv4.session_token", label: "Session token", control: "secret" },
+    { path: "aws_sigv4.region", label: "AWS region", example: "eu-west-1", isRequired: true },
+    { path: "aws_sigv4.service", label: "AWS service", example: "execute-api", isRequired: true },
   ],
 };
-const LABELS = {
+
+const SCHEME_LABELS = {
   bearer: "Bearer",
   basic: "Basic",
   oauth2: "OAuth 2",
@@ -55,28 +56,31 @@ const LABELS = {
   aws_sigv4: "AWS Signature V4",
 };
 
-const blank = (scheme: unknown): unknown =>
-  SCHEMES[String(scheme)]
+const emptyCredentials = (scheme: unknown): unknown =>
+  FIELDS_BY_SCHEME[String(scheme)]
     ?.filter(({ isRequired }) => isRequired)
-    .reduce((auth, { at }) => withValue(auth, at, ""), {});
+    .reduce((auth, { path }) => withValue(auth, path, ""), {});
 
-/** The fields of the credentials `at` this place. `none` says what holds without them. */
-export function authOptions(at: string, none: string): Option[] {
-  const get = (scope: unknown): unknown => Object.keys(valueAt(scope, at) ?? {})[0];
+/** Returns the fields for the credentials stored at `path`, such as `http.auth`. */
+export function authFields(path: string, noAuthLabel: string): FieldDefinition[] {
+  const getScheme = (values: unknown): unknown => Object.keys(valueAt(values, path) ?? {})[0];
   return [
     {
-      at,
+      path,
       label: "Auth type",
-      as: "choice",
-      choices: [[undefined, none], ...choicesOf(Object.keys(SCHEMES), LABELS)],
-      get,
-      set: (scope, scheme) => withValue(scope, at, blank(scheme)),
+      control: "select",
+      choices: [
+        [undefined, noAuthLabel],
+        ...toChoices(Object.keys(FIELDS_BY_SCHEME), SCHEME_LABELS),
+      ],
+      get: getScheme,
+      set: (values, scheme) => withValue(values, path, emptyCredentials(scheme)),
     },
-    ...Object.entries(SCHEMES).flatMap(([scheme, options]) =>
-      options.map((option) => ({
-        ...option,
-        at: `${at}.${option.at}`,
-        when: (scope: unknown) => get(scope) === scheme,
+    ...Object.entries(FIELDS_BY_SCHEME).flatMap(([scheme, fields]) =>
+      fields.map((field) => ({
+        ...field,
+        path: `${path}.${field.path}`,
+        isVisible: (values: unknown) => getScheme(values) === scheme,
       })),
     ),
   ];

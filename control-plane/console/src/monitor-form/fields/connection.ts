@@ -1,26 +1,33 @@
-// How a check reaches its target: addresses, proxy and TLS.
+// Network, proxy and TLS fields.
 import { familyValues, tlsVersionValues } from "../../api/types";
-import { type Option, type Spec, choicesOf, only, valueAt, withValue } from "../field";
-import { CHECKED, OVER_HTTP, OVER_TLS } from "./kinds";
+import {
+  type FieldDefinition,
+  type MonitorDraft,
+  toChoices,
+  forKinds,
+  valueAt,
+  withValue,
+} from "../field";
+import { PROBE_KINDS, HTTP_KINDS, TLS_KINDS } from "./kinds";
 
-function speaksTls({ kind = "http", tcp, tls, dns, login, grpc }: Spec): boolean {
+function usesTls({ kind = "http", tcp, tls, dns, login, grpc }: MonitorDraft): boolean {
   if (kind === "tcp") return Boolean(tcp?.tls || tls?.starttls || tcp?.steps?.includes("starttls"));
   if (kind === "dns") return !["udp", "tcp"].includes(dns?.transport ?? "udp");
   if (kind === "grpc") return Boolean(grpc?.tls);
-  return kind === "tls" || OVER_HTTP.includes(kind) || (login?.security ?? "none") !== "none";
+  return kind === "tls" || HTTP_KINDS.includes(kind) || (login?.security ?? "none") !== "none";
 }
 
-export const withTls = (options: Option[]): Option[] =>
-  only(OVER_TLS, options).map((option) => ({ ...option, when: speaksTls }));
+export const onlyWithTls = (fields: FieldDefinition[]): FieldDefinition[] =>
+  forKinds(TLS_KINDS, fields).map((field) => ({ ...field, isVisible: usesTls }));
 
-export const TLS: Option[] = withTls([
+export const TLS_FIELDS: FieldDefinition[] = onlyWithTls([
   {
-    // Both fields mean the same. Older agents know only `http.verify` for the kind http.
-    at: "tls.verify",
-    also: ["http.verify"],
+    // HTTP monitors store this as `http.verify`, because older agents don't support `tls.verify`.
+    path: "tls.verify",
+    otherPaths: ["http.verify"],
     label: "Verify the TLS certificate",
-    as: "yes",
-    usual: true,
+    control: "checkbox",
+    defaultValue: true,
     get: (spec) => valueAt(spec, "tls.verify") !== false && valueAt(spec, "http.verify") !== false,
     set: (spec, verify) =>
       verify === false
@@ -28,60 +35,60 @@ export const TLS: Option[] = withTls([
         : withValue(withValue(spec, "tls.verify", undefined), "http.verify", undefined),
   },
   {
-    at: "tls.min_version",
+    path: "tls.min_version",
     label: "Minimum TLS version",
-    as: "choice",
-    choices: choicesOf(tlsVersionValues),
-    usual: "1.2",
+    control: "select",
+    choices: toChoices(tlsVersionValues),
+    defaultValue: "1.2",
   },
-  { at: "tls.server_name", label: "Server name (SNI)", example: "www.example.com" },
+  { path: "tls.server_name", label: "Server name (SNI)", example: "www.example.com" },
   {
-    at: "tls.alpn",
+    path: "tls.alpn",
     label: "ALPN protocols",
     kinds: ["tls", "tcp"],
-    as: "list",
+    control: "list",
     example: ["h2", "http/1.1"],
   },
   {
-    at: "tls.pins",
+    path: "tls.pins",
     label: "Pinned certificate fingerprint",
-    as: "rows",
+    control: "rows",
     hint: "The certificate's SHA-256 fingerprint (64 hex digits).",
   },
   {
-    at: "tls.ca",
+    path: "tls.ca",
     label: "Custom CA certificates (PEM)",
     hint: "Only these certificate authorities will be trusted.",
-    as: "pem",
+    control: "pem",
   },
-  { at: "tls.certificate", label: "Client certificate for mTLS (PEM)", as: "pem" },
-  { at: "tls.key", label: "Client private key (PEM)", as: "key" },
+  { path: "tls.certificate", label: "Client certificate for mTLS (PEM)", control: "pem" },
+  { path: "tls.key", label: "Client private key (PEM)", control: "key" },
 ]);
 
-export const NETWORK: Option[] = only(CHECKED, [
+export const NETWORK_FIELDS: FieldDefinition[] = forKinds(PROBE_KINDS, [
   {
-    at: "network.family",
+    path: "network.family",
     label: "IP version",
-    as: "choice",
-    choices: choicesOf(familyValues, { ipv4: "IPv4", ipv6: "IPv6" }),
-    usual: "any",
+    control: "select",
+    choices: toChoices(familyValues, { ipv4: "IPv4", ipv6: "IPv6" }),
+    defaultValue: "any",
   },
   {
-    at: "network.addresses",
+    path: "network.addresses",
     label: "IP addresses (skip DNS lookup)",
-    as: "list",
+    control: "list",
     example: ["192.0.2.7"],
   },
   {
-    at: "network.each_address",
+    path: "network.each_address",
     label: "Check every IP address",
-    kinds: CHECKED.filter((kind) => kind !== "domain"),
-    as: "yes",
+    kinds: PROBE_KINDS.filter((kind) => kind !== "domain"),
+    control: "checkbox",
   },
   {
-    at: "http.proxy",
+    path: "http.proxy",
     label: "Proxy",
-    kinds: OVER_HTTP,
+    kinds: HTTP_KINDS,
     example: "http://proxy.example.com:3128",
     isWide: true,
   },

@@ -1,162 +1,194 @@
-// What an answer must be like.
+// Fields for assertions and thresholds on the response.
 import { type Aspect, type Kind, aspectValues } from "../../api/types";
-import { type Option, choicesOf, only } from "../field";
-import { withTls } from "./connection";
-import { CHECKED, EXAMPLES, OVER_TLS } from "./kinds";
+import { type FieldDefinition, toChoices, forKinds } from "../field";
+import { onlyWithTls } from "./connection";
+import { PROBE_KINDS, EXAMPLES, TLS_KINDS } from "./kinds";
 
-export const SCHEMA = { required: ["id"] };
-const SEEN_BY: Record<Aspect, Kind[]> = {
+export const EXAMPLE_SCHEMA = { required: ["id"] };
+
+const KINDS_BY_ASPECT: Record<Aspect, Kind[]> = {
   answers: ["dns"],
-  certificate: OVER_TLS,
+  certificate: TLS_KINDS,
   body: ["http"],
   http_version: ["http"],
 };
 
-export const UP: Option[] = [
+export const SUCCESS_FIELDS: FieldDefinition[] = [
   {
-    at: "expect.status",
+    path: "expect.status",
     label: "Accepted status codes",
     kinds: ["http"],
-    as: "list",
-    usual: ["200-299"],
+    control: "list",
+    defaultValue: ["200-299"],
   },
-  { at: "expect.body", label: "Response contains keyword", kinds: ["http"], as: "text" },
-  { at: "expect.latency", label: "Maximum response time", kinds: CHECKED, example: "2s" },
+  { path: "expect.body", label: "Response contains keyword", kinds: ["http"], control: "text" },
+  { path: "expect.latency", label: "Maximum response time", kinds: PROBE_KINDS, example: "2s" },
   {
-    at: "expect.loss",
+    path: "expect.loss",
     label: "Maximum packet loss (%)",
     kinds: ["icmp"],
-    as: "number",
+    control: "number",
     example: 50,
   },
-  { at: "expect.jitter", label: "Maximum jitter", kinds: ["icmp"], example: "50ms" },
-  ...only(
+  { path: "expect.jitter", label: "Maximum jitter", kinds: ["icmp"], example: "50ms" },
+  ...forKinds(
     ["dns"],
     [
       {
-        at: "expect.rcode",
+        path: "expect.rcode",
         label: "Response code",
-        as: "list",
-        usual: ["NOERROR"],
-        complete: (text) => text.toUpperCase(),
+        control: "list",
+        defaultValue: ["NOERROR"],
+        normalise: (text) => text.toUpperCase(),
       },
       {
-        at: "expect.answers",
+        path: "expect.answers",
         label: "Expected answer",
-        as: "rows",
+        control: "rows",
         hint: "One record value per row, in zone file format.",
       },
-      { at: "expect.answers_only", label: "Fail if other records are returned", as: "yes" },
+      {
+        path: "expect.answers_only",
+        label: "Fail if other records are returned",
+        control: "checkbox",
+      },
     ],
   ),
-  { at: "ntp.expect.offset", label: "Maximum clock offset", kinds: ["ntp"], example: "500ms" },
-  { at: "ntp.expect.stratum", label: "Maximum stratum", kinds: ["ntp"], as: "number", example: 4 },
+  { path: "ntp.expect.offset", label: "Maximum clock offset", kinds: ["ntp"], example: "500ms" },
   {
-    at: "ssh.host_keys",
+    path: "ntp.expect.stratum",
+    label: "Maximum stratum",
+    kinds: ["ntp"],
+    control: "number",
+    example: 4,
+  },
+  {
+    path: "ssh.host_keys",
     label: "Accepted host key",
     kinds: ["ssh"],
-    as: "rows",
+    control: "rows",
     hint: "The fingerprint from ssh-keygen -l. Leave empty to accept any key.",
   },
-  { at: "websocket.expect", label: "Response contains", kinds: ["websocket"], as: "text" },
-  { at: "udp.expect", label: "Response contains", kinds: ["udp"], as: "escaped" },
+  { path: "websocket.expect", label: "Response contains", kinds: ["websocket"], control: "text" },
+  { path: "udp.expect", label: "Response contains", kinds: ["udp"], control: "escaped" },
   {
-    at: "udp.expect_hex",
+    path: "udp.expect_hex",
     label: "Response contains bytes (hex)",
     kinds: ["udp"],
     example: "ffffffff49",
   },
   {
-    at: "domain.expect_days",
+    path: "domain.expect_days",
     label: "Minimum days until expiry",
     kinds: ["domain"],
-    as: "number",
-    usual: 7,
+    control: "number",
+    defaultValue: 7,
   },
-  ...CHECKED.map(
-    (kind): Option => ({
-      at: "assert",
+  ...PROBE_KINDS.map(
+    (kind): FieldDefinition => ({
+      path: "assert",
       label: "Assertion",
       kinds: [kind],
-      as: "rows",
+      control: "rows",
       example: [EXAMPLES[kind].assertion],
     }),
   ),
 ];
 
-export const DEGRADED: Option[] = [
-  { at: "warn.latency", label: "Response time above", kinds: CHECKED, example: "500ms" },
-  ...withTls([
+export const DEGRADED_FIELDS: FieldDefinition[] = [
+  { path: "warn.latency", label: "Response time above", kinds: PROBE_KINDS, example: "500ms" },
+  ...onlyWithTls([
     {
-      at: "warn.certificate_share",
+      path: "warn.certificate_share",
       label: "Certificate lifetime left below (%)",
-      as: "share",
+      control: "percentage",
       example: "20%",
     },
   ]),
-  { at: "warn.loss", label: "Packet loss above (%)", kinds: ["icmp"], as: "number", example: 10 },
-  { at: "warn.jitter", label: "Jitter above", kinds: ["icmp"], example: "20ms" },
-  { at: "warn.ttl", label: "TTL below", kinds: ["dns"], example: "5m" },
-  { at: "ntp.warn.offset", label: "Clock offset above", kinds: ["ntp"], example: "100ms" },
-  { at: "ntp.warn.stratum", label: "Stratum above", kinds: ["ntp"], as: "number", example: 3 },
   {
-    at: "domain.warn_days",
+    path: "warn.loss",
+    label: "Packet loss above (%)",
+    kinds: ["icmp"],
+    control: "number",
+    example: 10,
+  },
+  { path: "warn.jitter", label: "Jitter above", kinds: ["icmp"], example: "20ms" },
+  { path: "warn.ttl", label: "TTL below", kinds: ["dns"], example: "5m" },
+  { path: "ntp.warn.offset", label: "Clock offset above", kinds: ["ntp"], example: "100ms" },
+  {
+    path: "ntp.warn.stratum",
+    label: "Stratum above",
+    kinds: ["ntp"],
+    control: "number",
+    example: 3,
+  },
+  {
+    path: "domain.warn_days",
     label: "Domain expires within (days)",
     kinds: ["domain"],
-    as: "number",
-    usual: 30,
+    control: "number",
+    defaultValue: 30,
   },
 ];
 
-export const MORE_EXPECTED: Option[] = [
-  ...only(
+export const ADVANCED_ASSERTION_FIELDS: FieldDefinition[] = [
+  ...forKinds(
     ["http"],
     [
       {
-        at: "expect.body_without",
+        path: "expect.body_without",
         label: "Response does not contain",
-        as: "text",
+        control: "text",
         example: "Fatal error",
       },
       {
-        at: "expect.body_regex",
+        path: "expect.body_regex",
         label: "Response matches regex",
-        as: "text",
+        control: "text",
         example: "in stock: [1-9]",
       },
       {
-        at: "expect.headers",
+        path: "expect.headers",
         label: "Expected header",
-        as: "pairs",
+        control: "pairs",
         example: { "Content-Type": "^application/json" },
         hint: "The value is a regular expression.",
       },
       {
-        at: "warn.headers",
+        path: "warn.headers",
         label: "Expected header (degraded on mismatch)",
-        as: "pairs",
+        control: "pairs",
         example: { "Cache-Control": "max-age" },
         hint: "The value is a regular expression.",
       },
-      { at: "expect.first_byte", label: "Down if first body byte takes over", example: "2s" },
-      { at: "warn.first_byte", label: "Degraded if first body byte takes over", example: "500ms" },
-      { at: "expect.schema", label: "JSON Schema (down on mismatch)", as: "json", example: SCHEMA },
+      { path: "expect.first_byte", label: "Down if first body byte takes over", example: "2s" },
       {
-        at: "warn.schema",
+        path: "warn.first_byte",
+        label: "Degraded if first body byte takes over",
+        example: "500ms",
+      },
+      {
+        path: "expect.schema",
+        label: "JSON Schema (down on mismatch)",
+        control: "json",
+        example: EXAMPLE_SCHEMA,
+      },
+      {
+        path: "warn.schema",
         label: "JSON Schema (degraded on mismatch)",
-        as: "json",
-        example: SCHEMA,
+        control: "json",
+        example: EXAMPLE_SCHEMA,
       },
     ],
   ),
-  ...only(
+  ...forKinds(
     ["dns"],
     [
-      { at: "expect.ttl", label: "Minimum TTL", example: "1m" },
+      { path: "expect.ttl", label: "Minimum TTL", example: "1m" },
       {
-        at: "expect.authoritative",
+        path: "expect.authoritative",
         label: "Authoritative answer",
-        as: "choice",
+        control: "select",
         choices: [
           [undefined, "any"],
           [true, "yes"],
@@ -164,87 +196,92 @@ export const MORE_EXPECTED: Option[] = [
         ],
       },
       {
-        at: "expect.authority",
+        path: "expect.authority",
         label: "Expected authority record",
-        as: "rows",
+        control: "rows",
         example: ["ns1.example.com"],
       },
     ],
   ),
-  ...OVER_TLS.map(
-    (kind): Option => ({
-      at: "agree",
+  ...TLS_KINDS.map(
+    (kind): FieldDefinition => ({
+      path: "agree",
       label: "Degraded if these differ between regions",
       kinds: [kind],
-      as: "several",
-      choices: choicesOf(
-        aspectValues.filter((aspect) => SEEN_BY[aspect].includes(kind)),
+      control: "multiselect",
+      choices: toChoices(
+        aspectValues.filter((aspect) => KINDS_BY_ASPECT[aspect].includes(kind)),
         { http_version: "HTTP version" },
       ),
     }),
   ),
   {
-    at: "invert",
+    path: "invert",
     label: "Invert the result (up when the check fails, e.g. for a port that must stay closed)",
-    kinds: CHECKED,
-    as: "yes",
+    kinds: PROBE_KINDS,
+    control: "checkbox",
   },
 ];
 
-export const EXPIRY: Option[] = withTls([
-  { at: "expect.certificate_days", label: "Down threshold (days left)", as: "number", example: 3 },
+export const CERTIFICATE_EXPIRY_FIELDS: FieldDefinition[] = onlyWithTls([
   {
-    at: "expect.certificate_share",
+    path: "expect.certificate_days",
+    label: "Down threshold (days left)",
+    control: "number",
+    example: 3,
+  },
+  {
+    path: "expect.certificate_share",
     label: "Down threshold (% of lifetime left)",
-    as: "share",
+    control: "percentage",
     example: "10%",
   },
   {
-    at: "warn.certificate_days",
+    path: "warn.certificate_days",
     label: "Degraded threshold (days left)",
-    as: "number",
+    control: "number",
     example: 7,
     hint: "Prefer a percentage, because certificate lifetimes vary.",
   },
   {
-    at: "expect.chain_days",
+    path: "expect.chain_days",
     label: "CA chain down threshold (days left)",
-    as: "number",
+    control: "number",
     example: 7,
   },
   {
-    at: "expect.chain_share",
+    path: "expect.chain_share",
     label: "CA chain down threshold (% left)",
-    as: "share",
+    control: "percentage",
     example: "10%",
   },
   {
-    at: "warn.chain_share",
+    path: "warn.chain_share",
     label: "CA chain degraded threshold (% left)",
-    as: "share",
+    control: "percentage",
     example: "20%",
   },
   {
-    at: "warn.chain_days",
+    path: "warn.chain_days",
     label: "CA chain degraded threshold (days left)",
-    as: "number",
+    control: "number",
     example: 30,
   },
 ]);
 
-export const MEASURED: Option[] = [
+export const MEASUREMENT_FIELDS: FieldDefinition[] = [
   {
-    at: "measure",
+    path: "measure",
     label: "Measurement",
     kinds: ["http"],
-    as: "pairs",
+    control: "pairs",
     example: { queue: "response.json().waiting" },
   },
   {
-    at: "measure",
+    path: "measure",
     label: "Measurement",
     kinds: ["flow"],
-    as: "pairs",
+    control: "pairs",
     example: { waiting: "phases.processing" },
     hint: "Use values.NAME for a value extracted by a step.",
   },

@@ -1,154 +1,178 @@
-// All fields of a monitor, the common ones first.
+// The sections of the monitor form, in display order.
 import { type Kind, kindValues } from "../../api/types";
 import { KIND } from "../../words";
 import {
-  type Option,
-  type Scope,
-  type Section,
-  choicesOf,
-  getOption,
-  isOf,
-  isUsed,
-  only,
-  setOption,
+  type FieldDefinition,
+  type FormValues,
+  type FormSection,
+  toChoices,
+  getFieldValue,
+  appliesToKind,
+  hasCustomValue,
+  forKinds,
+  setFieldValue,
   withValue,
 } from "../field";
-import { suggestedName, wholeTarget, withScheme } from "../normalise";
-import { authOptions } from "./auth";
-import { NETWORK, TLS } from "./connection";
-import { DEGRADED, EXPIRY, MEASURED, MORE_EXPECTED, UP } from "./expect";
-import { CHECKED, EXAMPLES, OVER_HTTP } from "./kinds";
-import { POLICY, REGIONS } from "./policy";
-import { GRAPHQL, JOB, MORE_REQUEST, REQUEST } from "./request";
-import { FLOW } from "./steps";
+import { suggestedName, normaliseTarget, withScheme } from "../normalise";
+import { authFields } from "./auth";
+import { NETWORK_FIELDS, TLS_FIELDS } from "./connection";
+import {
+  DEGRADED_FIELDS,
+  CERTIFICATE_EXPIRY_FIELDS,
+  MEASUREMENT_FIELDS,
+  ADVANCED_ASSERTION_FIELDS,
+  SUCCESS_FIELDS,
+} from "./expect";
+import { PROBE_KINDS, EXAMPLES, HTTP_KINDS } from "./kinds";
+import { POLICY_SECTION, REGIONS_SECTION } from "./policy";
+import {
+  GRAPHQL_FIELDS,
+  HEARTBEAT_FIELDS,
+  ADVANCED_REQUEST_FIELDS,
+  REQUEST_FIELDS,
+} from "./request";
+import { FLOW_STEPS_FIELD } from "./steps";
 
-/** Registries refuse frequent questions, and few jobs run twice a minute. */
-export const firstInterval = (kind: unknown): string =>
+/**
+ * Domain registries are rate limited and cron jobs run infrequently, so both default to an hour.
+ */
+export const defaultInterval = (kind: unknown): string =>
   kind === "domain" || kind === "heartbeat" ? "1h" : "30s";
 
-/** Keeps the fields that the new kind has too. It would refuse the others. */
-export function withKind(spec: Scope, kind: Kind): Scope {
-  const options = SECTIONS.flatMap((section) => section.options).filter(
-    (option) => option.at !== "kind" && isOf(option, kind),
+/** Changes the check type, and drops any fields that the new type doesn't support. */
+export function withKind(spec: FormValues, kind: Kind): FormValues {
+  const fields = SECTIONS.flatMap((section) => section.fields).filter(
+    (field) => field.path !== "kind" && appliesToKind(field, kind),
   );
-  const kept = options.reduce<Scope>(
-    (next, option) => {
-      const value = getOption(spec, option);
-      const isOffered = [value]
+  const converted = fields.reduce<FormValues>(
+    (result, field) => {
+      const value = getFieldValue(spec, field);
+      const isSupported = [value]
         .flat()
-        .every((one) => option.choices?.some(([choice]) => choice === one) ?? true);
-      return isUsed(spec, option) && isOffered ? setOption(next, option, value) : next;
+        .every((item) => field.choices?.some(([choice]) => choice === item) ?? true);
+
+      return hasCustomValue(spec, field) && isSupported
+        ? setFieldValue(result, field, value)
+        : result;
     },
     { kind },
   );
-  if (spec.interval === firstInterval(spec.kind)) kept.interval = firstInterval(kind);
-  return kind === "flow" ? withValue(kept, FLOW.at, [FLOW.steps?.fresh([])]) : kept;
+  if (spec.interval === defaultInterval(spec.kind)) converted.interval = defaultInterval(kind);
+
+  return kind === "flow"
+    ? withValue(converted, FLOW_STEPS_FIELD.path, [FLOW_STEPS_FIELD.steps?.createStep([])])
+    : converted;
 }
 
-const WHAT: Option[] = [
+const GENERAL_FIELDS: FieldDefinition[] = [
   {
-    at: "kind",
+    path: "kind",
     label: "Check type",
-    as: "choice",
-    choices: choicesOf(kindValues, KIND),
-    usual: "http",
+    control: "select",
+    choices: toChoices(kindValues, KIND),
+    defaultValue: "http",
     set: (spec, kind) => (kind === spec.kind ? spec : withKind(spec, kind as Kind)),
   },
   ...kindValues.map(
-    (kind): Option => ({
-      at: "target",
+    (kind): FieldDefinition => ({
+      path: "target",
       label: "Target",
       kinds: [kind],
       example: EXAMPLES[kind].target,
       isWide: true,
       isRequired: true,
-      complete: (text) => wholeTarget(kind, text.trim()),
+      normalise: (text) => normaliseTarget(kind, text.trim()),
     }),
   ),
-  { at: "title", label: "Title", example: "Shop (EU) – Home", isWide: true },
+  { path: "title", label: "Title", example: "Shop (EU) – Home", isWide: true },
   {
-    at: "name",
+    path: "name",
     label: "Name",
     example: "shop-eu-home",
     suggest: suggestedName,
     hint: "Used in the CLI and API.",
   },
   {
-    at: "interval",
+    path: "interval",
     label: "Interval",
     kinds: kindValues.filter((kind) => kind !== "domain"),
-    usual: "1m",
+    defaultValue: "1m",
   },
-  { at: "interval", label: "Interval", kinds: ["domain"], usual: "1h" },
-  { at: "timeout", label: "Timeout", kinds: CHECKED, usual: "10s" },
+  { path: "interval", label: "Interval", kinds: ["domain"], defaultValue: "1h" },
+  { path: "timeout", label: "Timeout", kinds: PROBE_KINDS, defaultValue: "10s" },
   {
-    at: "labels",
+    path: "labels",
     label: "Labels",
-    as: "labels",
+    control: "labels",
     hint: "For example, team:payments. Used for filtering and alert routing.",
   },
 ];
 
-const NOTIFIED: Option[] = [
+const NOTIFICATION_FIELDS: FieldDefinition[] = [
   {
-    at: "notify",
+    path: "notify",
     label: "Channels",
-    as: "channels",
-    empty: "Use routes or default channels",
+    control: "channels",
+    placeholder: "Use routes or default channels",
     hint: "Matching routes may notify additional channels.",
   },
 ];
 
-const TRACING: Option[] = [
-  { at: "trace", label: "Send a traceparent header with each check", as: "yes" },
+const TRACING_FIELDS: FieldDefinition[] = [
+  { path: "trace", label: "Send a traceparent header with each check", control: "checkbox" },
   {
-    at: "trace_url",
+    path: "trace_url",
     label: "Trace URL template",
     example: "https://jaeger.example.com/trace/{trace_id}",
     isWide: true,
-    complete: withScheme,
+    normalise: withScheme,
   },
 ];
 
-const OPERATION: Option[] = [
+const OPERATIONAL_FIELDS: FieldDefinition[] = [
   {
-    at: "depends_on",
+    path: "depends_on",
     label: "Depends on",
-    as: "monitors",
+    control: "monitors",
     hint: "Alerts for this monitor are suppressed while a dependency is down.",
   },
   {
-    at: "runbook",
+    path: "runbook",
     label: "Runbook URL",
     hint: "Linked from alerts and incidents.",
     example: "https://wiki.example.com/checkout",
     isWide: true,
-    complete: withScheme,
+    normalise: withScheme,
   },
-  { at: "enabled", label: "Enabled (clear to pause the monitor)", as: "yes", usual: true },
+  {
+    path: "enabled",
+    label: "Enabled (clear to pause the monitor)",
+    control: "checkbox",
+    defaultValue: true,
+  },
 ];
 
-export const SECTIONS: Section[] = [
-  { title: "General", options: WHAT },
-  { title: "Request", options: REQUEST },
+export const SECTIONS: FormSection[] = [
+  { title: "General", fields: GENERAL_FIELDS },
+  { title: "Request", fields: REQUEST_FIELDS },
   {
     title: "Authentication",
-    isFolded: true,
-    options: only(OVER_HTTP, authOptions("http.auth", "None")),
+    isCollapsible: true,
+    fields: forKinds(HTTP_KINDS, authFields("http.auth", "None")),
   },
-  { title: "GraphQL", isFolded: true, options: GRAPHQL },
-  { title: "Heartbeat schedule", options: JOB },
-  { title: "Success criteria", options: UP },
-  { title: "Degraded thresholds", options: DEGRADED },
-  REGIONS,
-  { title: "Notifications", options: NOTIFIED },
-  { title: "Advanced request options", isFolded: true, options: MORE_REQUEST },
-  { title: "Advanced assertions", isFolded: true, options: MORE_EXPECTED },
-  { title: "Custom measurements", isFolded: true, options: MEASURED },
-  { title: "TLS and mTLS", isFolded: true, options: TLS },
-  { title: "Certificate expiry", isFolded: true, options: EXPIRY },
-  { title: "Network", isFolded: true, options: NETWORK },
-  { title: "Tracing", isFolded: true, options: only(OVER_HTTP, TRACING) },
-  POLICY,
-  { title: "Dependencies and runbook", isFolded: true, options: OPERATION },
+  { title: "GraphQL", isCollapsible: true, fields: GRAPHQL_FIELDS },
+  { title: "Heartbeat schedule", fields: HEARTBEAT_FIELDS },
+  { title: "Success criteria", fields: SUCCESS_FIELDS },
+  { title: "Degraded thresholds", fields: DEGRADED_FIELDS },
+  REGIONS_SECTION,
+  { title: "Notifications", fields: NOTIFICATION_FIELDS },
+  { title: "Advanced request options", isCollapsible: true, fields: ADVANCED_REQUEST_FIELDS },
+  { title: "Advanced assertions", isCollapsible: true, fields: ADVANCED_ASSERTION_FIELDS },
+  { title: "Custom measurements", isCollapsible: true, fields: MEASUREMENT_FIELDS },
+  { title: "TLS and mTLS", isCollapsible: true, fields: TLS_FIELDS },
+  { title: "Certificate expiry", isCollapsible: true, fields: CERTIFICATE_EXPIRY_FIELDS },
+  { title: "Network", isCollapsible: true, fields: NETWORK_FIELDS },
+  { title: "Tracing", isCollapsible: true, fields: forKinds(HTTP_KINDS, TRACING_FIELDS) },
+  POLICY_SECTION,
+  { title: "Dependencies and runbook", isCollapsible: true, fields: OPERATIONAL_FIELDS },
 ];

@@ -1,106 +1,121 @@
-// From where a monitor is checked, and when it counts as down.
+// Fields for regions, retries and the alerting policy.
 import { quorumOneOf0Values } from "../../api/types";
-import { type Scope, type Section, choicesOf, isScope, only, valueAt, withValue } from "../field";
-import { CHECKED } from "./kinds";
+import {
+  type FormValues,
+  type FormSection,
+  toChoices,
+  isObject,
+  forKinds,
+  valueAt,
+  withValue,
+} from "../field";
+import { PROBE_KINDS } from "./kinds";
 
-const QUORUMS = {
+const QUORUM_LABELS = {
   any: "any region fails",
   majority: "most regions fail",
   all: "all regions fail",
   count: "a set number of regions fail",
 };
 
-const isCounted = (spec: Scope): boolean => isScope(valueAt(spec, "policy.quorum"));
-const hasRate = (spec: Scope): boolean => valueAt(spec, "policy.failure_rate") !== false;
+const hasFixedQuorum = (spec: FormValues): boolean => isObject(valueAt(spec, "policy.quorum"));
 
-export const REGIONS: Section = {
+const usesFailureRate = (spec: FormValues): boolean =>
+  valueAt(spec, "policy.failure_rate") !== false;
+
+export const REGIONS_SECTION: FormSection = {
   title: "Regions and retries",
-  options: only(CHECKED, [
-    { at: "regions", label: "Regions", as: "regions", usual: ["*"] },
+  fields: forKinds(PROBE_KINDS, [
+    { path: "regions", label: "Regions", control: "regions", defaultValue: ["*"] },
     {
-      at: "policy.fail_after",
+      path: "policy.fail_after",
       label: "Consecutive failures",
-      as: "number",
-      usual: 2,
+      control: "number",
+      defaultValue: 2,
       hint: "2 means one retry before a region is marked down.",
     },
     {
-      at: "policy.quorum",
+      path: "policy.quorum",
       label: "Mark as down when",
-      as: "choice",
-      choices: choicesOf([...quorumOneOf0Values.map(String), "count"], QUORUMS),
-      usual: "majority",
-      get: (spec) => (isCounted(spec) ? "count" : valueAt(spec, "policy.quorum")),
+      control: "select",
+      choices: toChoices([...quorumOneOf0Values.map(String), "count"], QUORUM_LABELS),
+      defaultValue: "majority",
+      get: (spec) => (hasFixedQuorum(spec) ? "count" : valueAt(spec, "policy.quorum")),
       set: (spec, quorum) =>
         withValue(spec, "policy.quorum", quorum === "count" ? { count: 2 } : quorum),
     },
     {
-      at: "policy.quorum.count",
+      path: "policy.quorum.count",
       label: "Failing regions",
-      as: "number",
+      control: "number",
       example: 2,
       isRequired: true,
-      when: isCounted,
+      isVisible: hasFixedQuorum,
     },
   ]),
 };
 
-export const POLICY: Section = {
+export const POLICY_SECTION: FormSection = {
   title: "Alert delay, recovery and flapping",
-  isFolded: true,
-  options: [
+  isCollapsible: true,
+  fields: [
     {
-      at: "policy.notify_after",
+      path: "policy.notify_after",
       label: "Alert delay",
-      empty: "No delay",
+      placeholder: "No delay",
       example: "2m",
       hint: "No alert is sent for shorter outages.",
     },
-    ...only(CHECKED, [
+    ...forKinds(PROBE_KINDS, [
       {
-        at: "policy.recover_after",
+        path: "policy.recover_after",
         label: "Consecutive successes to recover",
-        as: "number",
-        usual: 2,
+        control: "number",
+        defaultValue: 2,
       },
       {
-        at: "policy.stale_after",
+        path: "policy.stale_after",
         label: "Show “No data” after",
-        empty: "3 intervals, at least 90s",
+        placeholder: "3 intervals, at least 90s",
         example: "6h",
       },
     ]),
     {
-      at: "policy.flap.changes",
+      path: "policy.flap.changes",
       label: "Flapping threshold (status changes)",
-      as: "number",
-      usual: 4,
+      control: "number",
+      defaultValue: 4,
       hint: "Set to 0 to disable flap detection.",
     },
-    { at: "policy.flap.within", label: "Flap detection window", usual: "30m" },
-    { at: "policy.flap.settle", label: "Stable period to end flapping", usual: "10m" },
-    ...only(CHECKED, [
-      { at: "policy.confirm", label: "Confirm failures with extra checks", as: "yes", usual: true },
+    { path: "policy.flap.within", label: "Flap detection window", defaultValue: "30m" },
+    { path: "policy.flap.settle", label: "Stable period to end flapping", defaultValue: "10m" },
+    ...forKinds(PROBE_KINDS, [
       {
-        at: "policy.failure_rate",
+        path: "policy.confirm",
+        label: "Confirm failures with extra checks",
+        control: "checkbox",
+        defaultValue: true,
+      },
+      {
+        path: "policy.failure_rate",
         label: "Detect intermittent failures by failure rate",
-        as: "yes",
-        usual: true,
-        get: hasRate,
+        control: "checkbox",
+        defaultValue: true,
+        get: usesFailureRate,
       },
       {
-        at: "policy.failure_rate.degraded",
+        path: "policy.failure_rate.degraded",
         label: "Degraded at failure rate",
-        as: "share",
-        usual: "5%",
-        when: hasRate,
+        control: "percentage",
+        defaultValue: "5%",
+        isVisible: usesFailureRate,
       },
       {
-        at: "policy.failure_rate.down",
+        path: "policy.failure_rate.down",
         label: "Down at failure rate",
-        as: "share",
-        usual: "50%",
-        when: hasRate,
+        control: "percentage",
+        defaultValue: "50%",
+        isVisible: usesFailureRate,
       },
     ]),
   ],

@@ -1,4 +1,4 @@
-// What a check sends.
+// Fields that configure a check's request.
 import {
   type Kind,
   type Security,
@@ -9,127 +9,148 @@ import {
   securityValues,
   startTlsValues,
 } from "../../api/types";
-import { type Option, type Scope, choicesOf, only, valueAt, withValue } from "../field";
+import {
+  type FieldDefinition,
+  type FormValues,
+  toChoices,
+  forKinds,
+  valueAt,
+  withValue,
+} from "../field";
 import { withBody, withScheme } from "../normalise";
-import { LOGIN } from "./kinds";
-import { DIALOGUE, FLOW, takesBody } from "./steps";
+import { LOGIN_KINDS } from "./kinds";
+import { TCP_STEPS_FIELD, FLOW_STEPS_FIELD, allowsBody } from "./steps";
 
-const security = (kinds: Kind[], lacking?: Security): Option => ({
-  at: "login.security",
+const securityField = (kinds: Kind[], unsupportedMode?: Security): FieldDefinition => ({
+  path: "login.security",
   label: "Security",
   kinds,
-  as: "choice",
-  usual: "none",
-  choices: choicesOf(
-    securityValues.filter((word) => word !== lacking),
+  control: "select",
+  defaultValue: "none",
+  choices: toChoices(
+    securityValues.filter((mode) => mode !== unsupportedMode),
     { starttls: "STARTTLS", tls: "TLS" },
   ),
 });
 
-export const REQUEST: Option[] = [
-  ...only(
+export const REQUEST_FIELDS: FieldDefinition[] = [
+  ...forKinds(
     ["http"],
     [
       {
-        at: "http.method",
+        path: "http.method",
         label: "Method",
-        as: "choice",
-        choices: choicesOf(methodValues),
-        usual: "GET",
+        control: "select",
+        choices: toChoices(methodValues),
+        defaultValue: "GET",
       },
       {
-        at: "http.headers",
+        path: "http.headers",
         label: "Header",
-        as: "headers",
+        control: "headers",
         example: { Accept: "application/json" },
       },
       {
-        at: "http.body",
+        path: "http.body",
         label: "Body",
-        as: "code",
+        control: "code",
         example: '{"query": "shoes"}',
         set: withBody,
-        when: (spec) => takesBody(valueAt(spec, "http.method")),
+        isVisible: (spec) => allowsBody(valueAt(spec, "http.method")),
       },
     ],
   ),
-  FLOW,
-  { at: "tcp.tls", label: "Use TLS", kinds: ["tcp"], as: "yes" },
+  FLOW_STEPS_FIELD,
+  { path: "tcp.tls", label: "Use TLS", kinds: ["tcp"], control: "checkbox" },
   {
-    at: "tls.starttls",
+    path: "tls.starttls",
     label: "STARTTLS protocol",
     kinds: ["tls", "tcp"],
-    as: "choice",
-    choices: [[undefined, "none"], ...choicesOf(startTlsValues)],
+    control: "select",
+    choices: [[undefined, "none"], ...toChoices(startTlsValues)],
   },
-  DIALOGUE,
-  ...only(
+  TCP_STEPS_FIELD,
+  ...forKinds(
     ["dns"],
     [
       {
-        at: "dns.record",
+        path: "dns.record",
         label: "Record type",
-        as: "choice",
-        choices: choicesOf(recordTypeValues),
-        usual: "A",
+        control: "select",
+        choices: toChoices(recordTypeValues),
+        defaultValue: "A",
       },
-      { at: "dns.server", label: "DNS server", example: "ns1.example.com" },
+      { path: "dns.server", label: "DNS server", example: "ns1.example.com" },
       {
-        at: "dns.transport",
+        path: "dns.transport",
         label: "Transport",
-        as: "choice",
-        choices: dnsTransportValues.map((word) => [word, word.toUpperCase()]),
-        usual: "udp",
+        control: "select",
+        choices: dnsTransportValues.map((transport) => [transport, transport.toUpperCase()]),
+        defaultValue: "udp",
       },
     ],
   ),
-  { at: "login.username", label: "Username", kinds: LOGIN, as: "text" },
-  { at: "login.password", label: "Password", kinds: LOGIN, as: "secret" },
-  security(["smtp", "imap"]),
-  security(["postgres", "mysql"], "tls"),
-  security(["redis"], "starttls"),
-  { at: "login.database", label: "Database", kinds: ["postgres", "mysql"] },
-  ...only(
+  { path: "login.username", label: "Username", kinds: LOGIN_KINDS, control: "text" },
+  { path: "login.password", label: "Password", kinds: LOGIN_KINDS, control: "secret" },
+  securityField(["smtp", "imap"]),
+  securityField(["postgres", "mysql"], "tls"),
+  securityField(["redis"], "starttls"),
+  { path: "login.database", label: "Database", kinds: ["postgres", "mysql"] },
+  ...forKinds(
     ["websocket"],
     [
       {
-        at: "websocket.send",
+        path: "websocket.send",
         label: "Message to send",
-        as: "text",
+        control: "text",
         example: '{"type": "ping"}',
         hint: "Leave empty to send a WebSocket ping.",
         isWide: true,
       },
       {
-        at: "websocket.headers",
+        path: "websocket.headers",
         label: "Header",
-        as: "headers",
+        control: "headers",
         example: { "Sec-WebSocket-Protocol": "graphql-ws" },
       },
     ],
   ),
-  ...only(
+  ...forKinds(
     ["grpc"],
     [
-      { at: "grpc.service", label: "Service", example: "shop.Checkout" },
-      { at: "grpc.tls", label: "Use TLS", as: "yes" },
-      { at: "grpc.metadata", label: "Metadata", as: "headers", example: { "x-tenant": "shop" } },
+      { path: "grpc.service", label: "Service", example: "shop.Checkout" },
+      { path: "grpc.tls", label: "Use TLS", control: "checkbox" },
+      {
+        path: "grpc.metadata",
+        label: "Metadata",
+        control: "headers",
+        example: { "x-tenant": "shop" },
+      },
     ],
   ),
-  { at: "udp.send", label: "Message to send", kinds: ["udp"], as: "escaped", example: "status\n" },
-  { at: "udp.send_hex", label: "Bytes to send (hex)", kinds: ["udp"], example: "ffffffff54" },
   {
-    at: "udp.retransmit",
+    path: "udp.send",
+    label: "Message to send",
+    kinds: ["udp"],
+    control: "escaped",
+    example: "status\n",
+  },
+  { path: "udp.send_hex", label: "Bytes to send (hex)", kinds: ["udp"], example: "ffffffff54" },
+  {
+    path: "udp.retransmit",
     label: "Retransmit if no response arrives (the server may receive duplicates)",
     kinds: ["udp"],
-    as: "yes",
+    control: "checkbox",
   },
 ];
 
-/** The API refuses `graphql` without a query, so it goes with its last value. */
-function withGraphql(spec: Scope, field: string, value: unknown): Scope {
+/**
+ * Sets a GraphQL field. Removes `http.graphql` once it is empty, because the API would reject it.
+ */
+function withGraphql(spec: FormValues, field: string, value: unknown): FormValues {
   const merged = { ...(valueAt(spec, "http.graphql") ?? {}), [field]: value };
   const fields = Object.entries(merged).filter(([, entry]) => entry !== undefined && entry !== "");
+
   return withValue(
     spec,
     "http.graphql",
@@ -137,26 +158,26 @@ function withGraphql(spec: Scope, field: string, value: unknown): Scope {
   );
 }
 
-export const GRAPHQL: Option[] = only(
+export const GRAPHQL_FIELDS: FieldDefinition[] = forKinds(
   ["http"],
   [
     {
-      at: "http.graphql.query",
+      path: "http.graphql.query",
       label: "Query",
-      as: "code",
+      control: "code",
       example: "query ($id: ID!) { order(id: $id) { state } }",
       hint: "Sent as the body of a POST request. The check fails if the response contains errors.",
       set: (spec, query) => withGraphql(spec, "query", query),
     },
     {
-      at: "http.graphql.variables",
+      path: "http.graphql.variables",
       label: "Variables",
-      as: "json",
+      control: "json",
       example: { id: "42" },
       set: (spec, variables) => withGraphql(spec, "variables", variables),
     },
     {
-      at: "http.graphql.operation_name",
+      path: "http.graphql.operation_name",
       label: "Operation name",
       example: "GetOrder",
       hint: "Required if the query defines several operations.",
@@ -165,82 +186,91 @@ export const GRAPHQL: Option[] = only(
   ],
 );
 
-export const MORE_REQUEST: Option[] = [
+export const ADVANCED_REQUEST_FIELDS: FieldDefinition[] = [
   {
-    at: "http.redirects_within",
+    path: "http.redirects_within",
     label: "Restrict redirects to URL prefix",
     kinds: ["http", "flow"],
     example: "https://example.com/shop/",
     isWide: true,
-    complete: withScheme,
+    normalise: withScheme,
   },
-  ...only(
+  ...forKinds(
     ["http"],
     [
-      { at: "http.redirects", label: "Maximum redirects", as: "number", usual: 5 },
+      { path: "http.redirects", label: "Maximum redirects", control: "number", defaultValue: 5 },
       {
-        at: "http.version",
+        path: "http.version",
         label: "HTTP version",
-        as: "choice",
-        choices: choicesOf(httpVersionValues),
-        usual: "auto",
+        control: "select",
+        choices: toChoices(httpVersionValues),
+        defaultValue: "auto",
       },
       {
-        at: "http.body_limit",
+        path: "http.body_limit",
         label: "Response size limit (bytes)",
         kinds: ["http", "flow"],
-        as: "number",
-        usual: 1_048_576,
+        control: "number",
+        defaultValue: 1_048_576,
       },
       {
-        at: "http.node_header",
+        path: "http.node_header",
         label: "Header that identifies the backend",
         example: "X-Served-By",
       },
       {
-        at: "http.stream",
+        path: "http.stream",
         label: "Streaming response (stop reading once the assertions pass)",
-        as: "yes",
+        control: "checkbox",
       },
-      { at: "http.compression", label: "Request a compressed response", as: "yes" },
-      { at: "http.identify", label: "Send the X-Hyperverge-Check header", as: "yes", usual: true },
-      { at: "http.placeholders", label: "Expand {{uuid}} and {{now}} placeholders", as: "yes" },
+      { path: "http.compression", label: "Request a compressed response", control: "checkbox" },
+      {
+        path: "http.identify",
+        label: "Send the X-Hyperverge-Check header",
+        control: "checkbox",
+        defaultValue: true,
+      },
+      {
+        path: "http.placeholders",
+        label: "Expand {{uuid}} and {{now}} placeholders",
+        control: "checkbox",
+      },
     ],
   ),
-  ...only(
+  ...forKinds(
     ["icmp"],
     [
-      { at: "icmp.packets", label: "Packets", as: "number", usual: 3 },
-      { at: "icmp.spacing", label: "Time between packets", usual: "200ms" },
-      { at: "icmp.size", label: "Payload size (bytes)", as: "number", usual: 56 },
-      { at: "icmp.ttl", label: "Hop limit", as: "number", example: 64 },
-      { at: "icmp.dont_fragment", label: "Don't fragment (DF)", as: "yes" },
+      { path: "icmp.packets", label: "Packets", control: "number", defaultValue: 3 },
+      { path: "icmp.spacing", label: "Time between packets", defaultValue: "200ms" },
+      { path: "icmp.size", label: "Payload size (bytes)", control: "number", defaultValue: 56 },
+      { path: "icmp.ttl", label: "Hop limit", control: "number", example: 64 },
+      { path: "icmp.dont_fragment", label: "Don't fragment (DF)", control: "checkbox" },
     ],
   ),
   {
-    at: "dns.recursion",
+    path: "dns.recursion",
     label: "Request recursion (RD flag)",
     kinds: ["dns"],
-    as: "yes",
-    usual: true,
+    control: "checkbox",
+    defaultValue: true,
   },
   {
-    at: "domain.server",
+    path: "domain.server",
     label: "RDAP server",
     kinds: ["domain"],
     example: "https://rdap.example.com/",
     isWide: true,
-    complete: withScheme,
+    normalise: withScheme,
   },
 ];
 
-export const JOB: Option[] = only(
+export const HEARTBEAT_FIELDS: FieldDefinition[] = forKinds(
   ["heartbeat"],
   [
-    { at: "heartbeat.cron", label: "Cron expression", example: "0 3 * * *" },
-    { at: "heartbeat.time_zone", label: "Time zone", usual: "UTC" },
-    { at: "heartbeat.grace", label: "Grace period", usual: "5m" },
-    { at: "heartbeat.warn_after", label: "Degraded when late by", example: "2m" },
-    { at: "heartbeat.max_run", label: "Maximum run time", usual: "1h" },
+    { path: "heartbeat.cron", label: "Cron expression", example: "0 3 * * *" },
+    { path: "heartbeat.time_zone", label: "Time zone", defaultValue: "UTC" },
+    { path: "heartbeat.grace", label: "Grace period", defaultValue: "5m" },
+    { path: "heartbeat.warn_after", label: "Degraded when late by", example: "2m" },
+    { path: "heartbeat.max_run", label: "Maximum run time", defaultValue: "1h" },
   ],
 );

@@ -1,117 +1,143 @@
-// The steps of a flow, and of a dialogue over TCP. The scope of these fields is `{ step }`.
+// Fields for the steps of flow and TCP monitors. Each step is edited as the object `{ step }`.
 import { methodValues } from "../../api/types";
-import { type Option, type Scope, choicesOf, isScope, valueAt, withValue } from "../field";
-import { authOptions } from "./auth";
-import { SCHEMA } from "./expect";
+import {
+  type FieldDefinition,
+  type FormValues,
+  toChoices,
+  isObject,
+  valueAt,
+  withValue,
+} from "../field";
+import { authFields } from "./auth";
+import { EXAMPLE_SCHEMA } from "./expect";
 
 const MAX_FLOW_STEPS = 20;
-const MAX_DIALOGUE_STEPS = 16;
+const MAX_TCP_STEPS = 16;
 
-export const takesBody = (method: unknown = "GET"): boolean =>
+export const allowsBody = (method: unknown = "GET"): boolean =>
   method !== "GET" && method !== "HEAD";
 
-/** One taken value alone, such as {{next}}, is a link. */
-const isUrl = (address: unknown): boolean => /^(https?:|\{\{[^{}]+\}\}$)/i.test(String(address));
+/** A lone variable, such as `{{next}}`, is treated as a full URL. */
+const isUrl = (pathOrUrl: unknown): boolean =>
+  /^(https?:|\{\{[^{}]+\}\}$)/i.test(String(pathOrUrl));
 
-const REQUEST: Option[] = [
-  { at: "step.name", label: "Step name", example: "sign in", isRequired: true },
+const REQUEST_FIELDS: FieldDefinition[] = [
+  { path: "step.name", label: "Step name", example: "sign in", isRequired: true },
   {
-    at: "step.method",
+    path: "step.method",
     label: "Method",
-    as: "choice",
-    choices: choicesOf(methodValues),
-    usual: "GET",
+    control: "select",
+    choices: toChoices(methodValues),
+    defaultValue: "GET",
   },
-  { at: "step.status", label: "Accepted status codes", as: "list", usual: ["200-299"] },
   {
-    at: "step.path",
-    also: ["step.url"],
+    path: "step.status",
+    label: "Accepted status codes",
+    control: "list",
+    defaultValue: ["200-299"],
+  },
+  {
+    path: "step.path",
+    otherPaths: ["step.url"],
     label: "Path or URL",
     example: "/orders",
     isWide: true,
     hint: "To follow a link extracted in an earlier step, enter only its variable, such as {{next}}.",
-    get: (scope) => valueAt(scope, "step.url") ?? valueAt(scope, "step.path"),
-    set: (scope, address = "") =>
+    get: (values) => valueAt(values, "step.url") ?? valueAt(values, "step.path"),
+    set: (values, pathOrUrl = "") =>
       withValue(
-        withValue(scope, "step.path", isUrl(address) ? "" : address),
+        withValue(values, "step.path", isUrl(pathOrUrl) ? "" : pathOrUrl),
         "step.url",
-        isUrl(address) ? address : undefined,
+        isUrl(pathOrUrl) ? pathOrUrl : undefined,
       ),
-    // With a dot in its first part, it may as well be a host.
-    complete: (text) => (/^[\w-]+([/?]|$)/.test(text) ? `/${text}` : text),
+    // Add a missing leading slash, unless the text could be a hostname.
+    normalise: (text) => (/^[\w-]+([/?]|$)/.test(text) ? `/${text}` : text),
   },
   {
-    at: "step.body",
+    path: "step.body",
     label: "Body",
-    as: "code",
+    control: "code",
     example: '{"reference": "{{uuid}}"}',
-    when: (scope) => takesBody(valueAt(scope, "step.method")),
+    isVisible: (values) => allowsBody(valueAt(values, "step.method")),
   },
   {
-    at: "step.assert",
+    path: "step.assert",
     label: "Assertion",
-    as: "rows",
+    control: "rows",
     example: ['response.json().status == "ok"'],
   },
   {
-    at: "step.take",
+    path: "step.take",
     label: "Extract variable",
-    as: "pairs",
+    control: "pairs",
     example: { id: "response.json().id" },
     hint: "Use a variable as {{id}} in the path, headers, body or token of later steps.",
   },
 ];
 
-const MORE: Option[] = [
-  { at: "step.headers", label: "Header", as: "headers", example: { Accept: "application/json" } },
-  ...authOptions("step.auth", "Inherit from monitor"),
+const ADVANCED_FIELDS: FieldDefinition[] = [
   {
-    at: "step.until",
+    path: "step.headers",
+    label: "Header",
+    control: "headers",
+    example: { Accept: "application/json" },
+  },
+  ...authFields("step.auth", "Inherit from monitor"),
+  {
+    path: "step.until",
     label: "Repeat until",
-    as: "expression",
+    control: "expression",
     example: 'response.json().state == "done"',
   },
   {
-    at: "step.every",
+    path: "step.every",
     label: "Retry interval",
-    usual: "1s",
-    when: (scope) => valueAt(scope, "step.until") !== undefined,
+    defaultValue: "1s",
+    isVisible: (values) => valueAt(values, "step.until") !== undefined,
   },
-  { at: "step.cleanup", label: "Cleanup step (runs even if an earlier step fails)", as: "yes" },
-];
-
-const SHAPE: Option[] = [
   {
-    at: "step.warn.schema",
-    label: "JSON Schema (degraded on mismatch)",
-    as: "json",
-    example: SCHEMA,
+    path: "step.cleanup",
+    label: "Cleanup step (runs even if an earlier step fails)",
+    control: "checkbox",
   },
 ];
 
-function freshName(steps: unknown[], number = steps.length + 1): string {
+const SCHEMA_FIELDS: FieldDefinition[] = [
+  {
+    path: "step.warn.schema",
+    label: "JSON Schema (degraded on mismatch)",
+    control: "json",
+    example: EXAMPLE_SCHEMA,
+  },
+];
+
+function uniqueStepName(steps: unknown[], number = steps.length + 1): string {
   return steps.some((step) => valueAt(step, "name") === `step ${number}`)
-    ? freshName(steps, number + 1)
+    ? uniqueStepName(steps, number + 1)
     : `step ${number}`;
 }
 
-export const FLOW: Option = {
-  at: "flow.steps",
+export const FLOW_STEPS_FIELD: FieldDefinition = {
+  path: "flow.steps",
   label: "Step",
-  as: "steps",
+  control: "steps",
   kinds: ["flow"],
   steps: {
     sections: [
-      { title: "", options: REQUEST },
-      { title: "Headers, authentication and retries", isFolded: true, options: MORE },
-      { title: "Response schema", isFolded: true, options: SHAPE },
+      { title: "", fields: REQUEST_FIELDS },
+      {
+        title: "Headers, authentication and retries",
+        isCollapsible: true,
+        fields: ADVANCED_FIELDS,
+      },
+      { title: "Response schema", isCollapsible: true, fields: SCHEMA_FIELDS },
     ],
-    most: MAX_FLOW_STEPS,
-    fresh: (steps) => ({ name: freshName(steps), path: "" }),
+    maxSteps: MAX_FLOW_STEPS,
+    createStep: (steps) => ({ name: uniqueStepName(steps), path: "" }),
   },
 };
 
-const ACTS = {
+const TCP_ACTION_LABELS = {
   send: "send text",
   expect: "wait for text",
   expect_regex: "wait for a pattern",
@@ -119,54 +145,60 @@ const ACTS = {
   expect_hex: "wait for bytes",
   starttls: "start TLS",
 };
-const actOf = ({ step }: Scope): unknown => (isScope(step) ? Object.keys(step)[0] : step);
 
-const TEXTS: Option[] = [
+const getTcpAction = ({ step }: FormValues): unknown =>
+  isObject(step) ? Object.keys(step)[0] : step;
+
+const TCP_PAYLOAD_FIELDS: FieldDefinition[] = [
   {
-    at: "step.send",
+    path: "step.send",
     label: "Text",
-    as: "escaped",
+    control: "escaped",
     example: "PING\r\n",
     hint: "Use \\r\\n for a line ending.",
   },
-  { at: "step.expect", label: "Text", as: "escaped", example: "+PONG" },
-  { at: "step.expect_regex", label: "Regular expression", as: "text", example: "^220 " },
-  { at: "step.send_hex", label: "Bytes (hex)", example: "0d0a" },
-  { at: "step.expect_hex", label: "Bytes (hex)", example: "0d0a" },
+  { path: "step.expect", label: "Text", control: "escaped", example: "+PONG" },
+  { path: "step.expect_regex", label: "Regular expression", control: "text", example: "^220 " },
+  { path: "step.send_hex", label: "Bytes (hex)", example: "0d0a" },
+  { path: "step.expect_hex", label: "Bytes (hex)", example: "0d0a" },
 ];
 
-const ACT: Option = {
-  at: "step",
+const TCP_ACTION_FIELD: FieldDefinition = {
+  path: "step",
   label: "Action",
-  as: "choice",
-  choices: Object.entries(ACTS),
-  get: actOf,
-  set: ({ step }, act) => ({
-    step: act === "starttls" ? act : { [String(act)]: isScope(step) ? Object.values(step)[0] : "" },
+  control: "select",
+  choices: Object.entries(TCP_ACTION_LABELS),
+  get: getTcpAction,
+  set: ({ step }, action) => ({
+    step:
+      action === "starttls"
+        ? action
+        : { [String(action)]: isObject(step) ? Object.values(step)[0] : "" },
   }),
 };
 
-export const DIALOGUE: Option = {
-  at: "tcp.steps",
+export const TCP_STEPS_FIELD: FieldDefinition = {
+  path: "tcp.steps",
   label: "Step",
-  as: "steps",
+  control: "steps",
   kinds: ["tcp"],
   hint: "With no steps, the check passes as soon as it connects.",
   steps: {
     sections: [
       {
         title: "",
-        options: [
-          ACT,
-          ...TEXTS.map((text) => ({
-            ...text,
+        fields: [
+          TCP_ACTION_FIELD,
+          ...TCP_PAYLOAD_FIELDS.map((field) => ({
+            ...field,
             isRequired: true,
-            when: (scope: Scope) => text.at === `step.${actOf(scope)}`,
+            isVisible: (values: FormValues) => field.path === `step.${getTcpAction(values)}`,
           })),
         ],
       },
     ],
-    most: MAX_DIALOGUE_STEPS,
-    fresh: (steps) => (valueAt(steps.at(-1), "send") === undefined ? { send: "" } : { expect: "" }),
+    maxSteps: MAX_TCP_STEPS,
+    createStep: (steps) =>
+      valueAt(steps.at(-1), "send") === undefined ? { send: "" } : { expect: "" },
   },
 };
