@@ -61,7 +61,7 @@ def isolate_namespace_test(request: pytest.FixtureRequest, monkeypatch: pytest.M
     if not test.get_closest_marker("namespace") or request.config.getoption("inside_namespace"):
         return
 
-    options = ["--inside-namespace", "--quiet", "--capture=no", "-p", "no:cacheprovider"]
+    options = ["--inside-namespace", "--quiet", "--capture=no"]
     command = [*UNSHARE, sys.executable, "-m", "pytest", *options, test.nodeid]
     run_child = partial(run_in_process_group, command, request.config.rootpath)
     monkeypatch.setattr(test, "runtest", run_child)
