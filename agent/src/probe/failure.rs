@@ -131,14 +131,6 @@ impl Failure {
         observation.set_message(self.into_message());
     }
 
-    /// Converts the failure into an observation with no measurements.
-    pub fn into_observation(self) -> Observation {
-        Observation {
-            metadata: Some(self.metadata),
-            ..Observation::new(self.outcome, Some(self.reason), self.message)
-        }
-    }
-
     /// Handles a failure for a target that should be unreachable. Returns `None` if this is the
     /// expected failure, meaning that the check passes.
     ///

@@ -219,3 +219,26 @@ async fn batches_are_not_written_until_sequence_numbers_are_known() {
     let report = seal(&spool, vec![row(3, Outcome::Ok, 3)], Some(3)).await;
     assert_eq!(report.missed.len(), 1, "a segment that is missing makes numbers doubtful");
 }
+
+#[tokio::test]
+async fn segment_deletion_keeps_sequence_numbers_if_metadata_is_unwritable() {
+    let dir = tempfile::tempdir().expect("a directory");
+    create(dir.path()).expect("made");
+    let (spool, ..) = open(dir.path(), GENEROUS_LIMITS);
+    // Only the first segment contains live batches.
+    for slot in 1..=5 {
+        spool.set_connected(slot < 5);
+        seal(&spool, vec![row(slot, Outcome::Ok, 900_000)], Some(slot * 1_000)).await;
+    }
+
+    std::fs::create_dir(spool_dir(dir.path()).join("meta.new")).expect("blocks the temporary file");
+    for number in 1..=4 {
+        acknowledge(&spool, Lane::Live, number).await;
+    }
+    spool.shut_down().await;
+    assert!(disk_bytes(dir.path()) < 1_000_000, "the first segment is deleted");
+
+    let (_, contents, _) = open(dir.path(), GENEROUS_LIMITS);
+    assert_eq!(contents.next_numbers, SequenceNumbers { live: 5, backlog: 2 });
+    assert_eq!(contents.resume_state.complete_through_ms, Some(5_000));
+}

@@ -107,10 +107,12 @@ impl Writer {
         }
     }
 
+    /// Deletes segments even if `meta.json` can't be updated, so that a full disk recovers. No
+    /// sequence number is lost, because [`Self::rotate_segment`] only closes a segment after saving
+    /// its numbers.
     pub(super) fn delete_acknowledged_segments(&mut self) {
         let mut meta_saved = false;
         while let Some(id) = self.spool.poll_deletable() {
-            // Persist the sequence numbers before deleting the segment that contains them.
             if !std::mem::replace(&mut meta_saved, true) {
                 self.save_meta();
             }

@@ -3,7 +3,9 @@
 use crate::support::serving::{
     Server, assert_failed, assert_outcome, check, check_id, http_response, loopback_settings,
 };
+use hyperverge_agent::clock;
 use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
+use hyperverge_protocol::date;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::domain;
@@ -57,9 +59,9 @@ async fn expiring_registration_degrades_or_fails_check() {
         &check_domain("google.com", "2020-09-14T04:00:00Z", (7, 30)).await,
         Reason::Of(&domain::EXPIRING),
     );
-    // This expiry date is within the ten-year warning threshold.
+    let in_two_weeks = date::rfc3339(clock::wall_ms() + 14 * 86_400_000).replace('Z', "-05:00");
     assert_outcome(
-        &check_domain("google.com", "2028-09-13T23:00:00-05:00", (0, 3_650)).await,
+        &check_domain("google.com", &in_two_weeks, (0, 30)).await,
         Outcome::Degraded,
         expiry_reason,
     );
