@@ -4,7 +4,9 @@
 //! request for another organisation's resource returns anything but HTTP 404, or if a list includes
 //! another organisation's resources.
 
-use crate::support::operations::{TenancyFixture, route_cases, signs_caller_out, unique_name};
+use crate::support::bodies::unique_name;
+use crate::support::operations::{route_cases, signs_caller_out};
+use crate::support::tenancy::TenancyFixture;
 use http::Method;
 use hyperverge_control_api as api;
 use hyperverge_control_core::people::Role;

@@ -5,7 +5,8 @@
 //! automatically.
 
 use crate::places::{collect_field_pointers, with_value_at};
-use crate::support::operations::{RouteCase, TenancyFixture, route_cases, signs_caller_out};
+use crate::support::operations::{RouteCase, route_cases, signs_caller_out};
+use crate::support::tenancy::TenancyFixture;
 use axum::body::Body;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, IF_MATCH};
 use http::{Method, Request};

@@ -1,6 +1,6 @@
 //! An organisation with the teams `payments` and `search`.
 
-use crate::support::operations::unique_name;
+use crate::support::bodies::unique_name;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::TimeDelta;

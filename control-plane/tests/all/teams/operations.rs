@@ -1,7 +1,9 @@
 //! Calls every write operation as the owning team and as another team.
 
 use super::fixture::{Teams, body, text};
-use crate::support::operations::{insert_subscriber, route_cases, unique_name};
+use crate::support::bodies::unique_name;
+use crate::support::operations::route_cases;
+use crate::support::tenancy::insert_subscriber;
 use hyperverge_control_api as api;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_test_fixtures::seed::insert_dead_letter;
