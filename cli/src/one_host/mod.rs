@@ -12,7 +12,7 @@ use agent::LocalAgent;
 use anyhow::{Context, Result, ensure};
 use hyperverge_platform::directories::DEFAULT_DATA_DIR;
 use hyperverge_platform::environment;
-use hyperverge_protocol::settings::ONE_HOST_ENV_VAR;
+use hyperverge_protocol::settings::{ONE_HOST_ENV_VAR, split_host_port};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
@@ -104,8 +104,10 @@ fn adjust_image_url(mut url: url::Url, variables: &[(String, String)]) -> url::U
     let value = |wanted: &str| {
         variables.iter().find(|(name, _)| name == wanted).map(|(_, text)| text.trim())
     };
-    let listen = value("HYPERVERGE_SERVER__LISTEN").or_else(|| value("PORT"));
-    let port: Option<u16> = listen.and_then(|text| text.rsplit(':').next()?.parse().ok());
+    let port = match value("HYPERVERGE_SERVER__LISTEN") {
+        Some(address) => split_host_port(address).map(|(_, port)| port),
+        None => value("PORT").and_then(|port| port.parse().ok()),
+    };
     if port.is_some() && value(ONE_HOST_ENV_VAR).is_some() && url.as_str() == IMAGE_FIRST_URL {
         url.set_port(port).ok();
     }

@@ -48,6 +48,7 @@ use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_platform::directories::DEFAULT_DATA_DIR;
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::settings::split_host_port;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
@@ -413,7 +414,7 @@ impl Settings {
             .ok()
             .and_then(|url| url.host_str().map(str::to_owned))
             .unwrap_or_else(|| "localhost".into());
-        let port = self.link.listen.rsplit(':').next().unwrap_or("4433");
+        let port = split_host_port(&self.link.listen).map_or(4433, |(_, port)| port);
         vec![format!("{host}:{port}")]
     }
 }

@@ -7,6 +7,7 @@ use super::postgres_urls;
 use super::{SettingSources, Settings, parse_origin};
 use crate::limits::{MAX_CORS_ORIGINS, MAX_PAGE_HOSTS, MAX_TRUSTED_PROXIES};
 use hyperverge_protocol::egress::{Cidr, parse_endpoint, parse_url};
+use hyperverge_protocol::settings::split_host_port;
 use sqlx::sqlite::SqliteConnectOptions;
 use std::net::SocketAddr;
 use url::Url;
@@ -153,9 +154,8 @@ fn validate_page_hosts(entries: &[String], validator: &mut Validator<'_>) {
 /// Returns `true` for a valid `host:port`. The host follows the same rules as a monitor target, and
 /// IPv6 brackets are optional.
 fn is_host_and_port(text: &str) -> bool {
-    text.rsplit_once(':').is_some_and(|(host, port)| {
-        let is_valid_host = parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none());
-        is_valid_host && port.parse::<u16>().is_ok_and(|port| port > 0)
+    split_host_port(text).is_some_and(|(host, port)| {
+        port > 0 && parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none())
     })
 }
 

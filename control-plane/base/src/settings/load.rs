@@ -144,8 +144,7 @@ impl ConfigLoader {
             settings = merge_layers(&file_name, text.as_deref(), &overrides).settings;
         }
 
-        self.derive_settings(&mut settings, &mut sources);
-        errors.extend(data_dir::check_database(&settings, &sources).map(LoadError::from));
+        errors.extend(self.derive_settings(&mut settings, &mut sources));
         errors.extend(self.apply_port(&mut settings.server, &mut sources, &mut overrides));
 
         let warnings =
@@ -211,13 +210,15 @@ impl ConfigLoader {
         }
     }
 
-    /// Normalises the settings, and fills in those that depend on others.
-    fn derive_settings(&self, settings: &mut Settings, sources: &mut SettingSources) {
+    /// Normalises the settings, and fills in those that depend on others. Returns any error.
+    fn derive_settings(
+        &self,
+        settings: &mut Settings,
+        sources: &mut SettingSources,
+    ) -> Option<LoadError> {
         trim_whitespace(settings);
         settings.acme.normalise();
-        if let Some(dir) = &self.data_dir {
-            data_dir::apply(dir, settings, sources);
-        }
+        let error = self.data_dir.as_ref().and_then(|dir| data_dir::apply(dir, settings, sources));
         postgres_urls::merge_password_and_ca(settings);
         settings.certificates.is_explicitly_set = sources.is_set("certificates.warn");
         if let Some(setup) = SingleHostSetup::detect(settings) {
@@ -232,6 +233,7 @@ impl ConfigLoader {
             ));
         }
         settings.adopt_acme_url();
+        error.map(LoadError::from)
     }
 
     /// Warns if the packaged file contains settings but no file is read, as happens when a
