@@ -6,7 +6,7 @@ use super::agent_keys;
 use super::connection::Connection;
 use super::endpoint::Gateway;
 use super::enrolment::{self, EnrolmentOutcome};
-use super::frames::{self, ReadError, Reader, Writer};
+use super::frames::{self, Reader, Writer};
 use super::input;
 use super::refusal;
 use super::registry::{EvictionReason, SessionSignals};
@@ -77,7 +77,7 @@ async fn wait_for_hello(
         };
         let body = match frame {
             Ok(Ok(body)) => body,
-            Ok(Err(error)) => return Err(close_reason_for(&error)),
+            Ok(Err(error)) => return Err(session::close_reason_for(&error)),
             Err(_) => return Err(CloseReason::IdleTimeout),
         };
 
@@ -106,13 +106,6 @@ async fn wait_for_hello(
                 return Err(CloseReason::Rejected(refusal::malformed(&problem)));
             }
         }
-    }
-}
-
-fn close_reason_for(error: &ReadError) -> CloseReason {
-    match refusal::for_read_error(error) {
-        Some(rejection) => CloseReason::Rejected(rejection),
-        None => CloseReason::Disconnected(error.to_string()),
     }
 }
 

@@ -242,10 +242,11 @@ impl<'g> Session<'g> {
 
     async fn send_batch_response(&mut self, body: Body) -> Result<(), CloseReason> {
         if let Body::Refusal(rejection) = body {
-            self.gateway.count_rejection(&rejection);
             if rejection.fatal {
+                // Closing the connection sends and counts the rejection.
                 return Err(CloseReason::Rejected(rejection));
             }
+            self.gateway.count_rejection(&rejection);
             return Ok(self.send.write(Body::Refusal(rejection)).await?);
         }
         self.gateway.db_health.record_write();
@@ -310,7 +311,7 @@ impl<'g> Session<'g> {
     }
 }
 
-fn close_reason_for(error: &ReadError) -> CloseReason {
+pub(super) fn close_reason_for(error: &ReadError) -> CloseReason {
     match refusal::for_read_error(error) {
         Some(rejection) => CloseReason::Rejected(rejection),
         None => CloseReason::Disconnected(error.to_string()),

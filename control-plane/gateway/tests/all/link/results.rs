@@ -123,3 +123,20 @@ async fn shutdown_acknowledges_in_flight_batches() {
     assert_eq!(link.closed().await.1, "the control plane is shutting down");
     with_timeout("the gateway's end", gateway.task).await.unwrap();
 }
+
+#[tokio::test]
+async fn fatal_rejection_is_counted_once() {
+    let code = RefusalCode::Revoked;
+    let submit: SubmitFn = Arc::new(move |_, _| {
+        let rejection =
+            Refusal { code: code.into(), message: "no".into(), fatal: true, ..Refusal::default() };
+        Box::pin(async { Body::Refusal(rejection) })
+    });
+    let gateway = TestGateway::with_submit(submit).await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
+
+    link.send(agent_frame::Body::ResultBatch(agent.signed_batch(Lane::Live, 1))).await;
+    link.expect_rejection(code).await;
+    assert_eq!(gateway.shared.metrics.link_refusals_total.with_label_values(&["revoked"]).get(), 1);
+}
