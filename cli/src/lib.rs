@@ -32,6 +32,8 @@ pub mod import;
 pub mod incidents;
 pub mod login;
 mod malformed;
+#[cfg(test)]
+mod monitor_fields;
 mod monitors;
 #[cfg(target_os = "linux")]
 pub mod one_host;

@@ -91,7 +91,7 @@ impl Kind {
 
     /// Returns `true` if only the control plane sets `field`. A secret's `source` is writable,
     /// because it specifies the secret manager.
-    pub(super) fn is_read_only(self, field: &str) -> bool {
+    pub(crate) fn is_read_only(self, field: &str) -> bool {
         READ_ONLY_FIELDS.contains(&field) || (field == "source" && self != Self::Secret)
     }
 

@@ -73,20 +73,14 @@ impl MonitorSpec {
             (CAP_BODY_HASH, compares_bodies),
             (CAP_GRAPHQL_OPERATION, selects_operation),
             (CAP_UDP_RETRANSMIT, self.udp.retransmit),
-        ]
-        .into_iter()
-        .chain([
             (CAP_NODE_HEADER, self.http.node_header.is_some()),
             (CAP_EACH_ADDRESS, self.network.each_address),
-        ])
-        .chain([
             (CAP_GRPC_METADATA, !self.grpc.metadata.is_empty()),
             (CAP_APIS_V1, self.requires_apis_v1()),
-        ])
-        .chain([
             (CAP_REDIRECTS_WITHIN, self.http.redirects_within.is_some()),
             (CAP_APIS_V2, self.requires_apis_v2()),
-        ])
+        ]
+        .into_iter()
         .filter_map(|(capability, is_needed)| is_needed.then_some(capability))
         .collect()
     }
