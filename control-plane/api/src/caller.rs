@@ -12,7 +12,7 @@ use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
 use hyperverge_control_core::client_address::Network;
-use hyperverge_control_core::ids::{SessionId, UserId};
+use hyperverge_control_core::ids::{ActorId, SessionId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_services::auth::access::AccessError;
 use hyperverge_control_services::auth::opaque;
@@ -75,8 +75,9 @@ impl FromRequestParts<Api> for Caller {
                 let token_family = Some(claims.sid);
                 let is_team_editor = role < Role::Editor
                     && !teams::for_user(&mut tx, organisation, user).await?.all().is_empty();
+                let actor = user.into();
                 let caller =
-                    Self { organisation, user, role, is_team_editor, token_family, network };
+                    Self { organisation, actor, role, is_team_editor, token_family, network };
                 enforce_second_factor(api, &mut tx, &caller, parts.uri.path()).await?;
                 Ok(caller)
             }
@@ -138,7 +139,7 @@ async fn authenticate_api_token(
     }
     Ok(Caller {
         organisation,
-        user: UserId::from_uuid(token.id.as_uuid()),
+        actor: ActorId::from_uuid(token.id.as_uuid()),
         role,
         is_team_editor: role < Role::Editor && !token.effective_teams().is_empty(),
         token_family: None,

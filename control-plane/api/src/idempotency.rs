@@ -79,7 +79,7 @@ pub(crate) async fn deduplicate(
     let mut caller_teams = Vec::new();
     if caller.is_team_editor {
         let mut tx = api.shared.store.read().await?;
-        caller_teams = teams::for_actor(&mut tx, caller.organisation, caller.user).await?;
+        caller_teams = teams::for_actor(&mut tx, caller.organisation, caller.actor).await?;
     }
     let hashes = request_hashes(&caller, &caller_teams, &parts.uri, &body);
     let claim = Claim { organisation: caller.organisation, key: key.to_owned(), hashes };
@@ -98,7 +98,7 @@ pub(crate) async fn deduplicate(
 /// contains a secret.
 fn request_hashes(caller: &Caller, teams: &[String], uri: &Uri, body: &[u8]) -> [Vec<u8>; 2] {
     let mut hash = Sha256::new();
-    for part in [caller.user.as_bytes(), uri.path().as_bytes(), b"\0", body] {
+    for part in [caller.actor.as_bytes(), uri.path().as_bytes(), b"\0", body] {
         hash.update(part);
     }
     let released_hash = hash.clone().finalize();

@@ -109,9 +109,11 @@ macro_rules! define_ids {
 define_ids! {
     /// Identifies an organisation.
     OrganisationId,
-    /// Identifies a user. When recording who performed an action, this can instead identify an API
-    /// token, or the notification channel that delivered the link used for the action.
+    /// Identifies a user.
     UserId,
+    /// Identifies who performed an action: a user, an API token, or the channel that delivered the
+    /// link used for the action.
+    ActorId,
     /// Identifies a user's sign-in session.
     SessionId,
     /// Identifies an API token.
@@ -164,6 +166,24 @@ define_ids! {
     StatusPostId,
     /// Identifies a status page subscriber.
     SubscriberId,
+}
+
+impl ActorId {
+    /// Returns the ID for looking up a user, which finds nothing for other kinds of actor.
+    pub const fn as_user(self) -> UserId {
+        UserId(self.0)
+    }
+
+    /// Returns the ID for looking up an API token, which finds nothing for other kinds of actor.
+    pub const fn as_token(self) -> ApiTokenId {
+        ApiTokenId(self.0)
+    }
+}
+
+impl From<UserId> for ActorId {
+    fn from(user: UserId) -> Self {
+        Self(user.0)
+    }
 }
 
 #[cfg(test)]

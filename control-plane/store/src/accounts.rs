@@ -2,7 +2,7 @@
 
 use super::users::{self, User};
 use super::{Row, StoreError, Tx};
-use crate::params;
+use crate::{from_row, params};
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::time::Timestamp;
 
@@ -48,7 +48,7 @@ macro_rules! select {
 /// Returns an organisation's accounts, sorted by email address.
 pub async fn list(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 ORDER BY u.email");
-    tx.fetch_all(SQL, params![organisation]).await?.iter().map(account_from_row).collect()
+    tx.fetch_as(SQL, params![organisation], account_from_row).await
 }
 
 /// Returns a user's account.
@@ -57,17 +57,13 @@ pub async fn get(
     (organisation, user): (OrganisationId, UserId),
 ) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 AND u.id = $2");
-    tx.fetch_optional(SQL, params![organisation, user])
-        .await?
-        .as_ref()
-        .map(account_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation, user], account_from_row).await
 }
 
 /// Finds the account with this email address in any organisation.
 pub async fn find_by_email(tx: &mut Tx, email: &str) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.email = $1");
-    tx.fetch_optional(SQL, params![email]).await?.as_ref().map(account_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![email], account_from_row).await
 }
 
 /// Returns the number of accounts in an organisation.
@@ -93,13 +89,11 @@ pub async fn change_email(tx: &mut Tx, user: &User, email: &str) -> Result<(), S
 
 fn account_from_row(row: &Row) -> Result<Account, StoreError> {
     let is_set = |column| row.get::<Option<i64>>(column).map(|value| value.is_some());
-    Ok(Account {
-        user: users::user_from_row(row)?,
+    Ok(from_row!(row => Account {
+        get: had_password, link_until, last_seen_at = "seen_at";
+        .. user: users::user_from_row(row)?,
         has_password: row.get::<Option<String>>("password_hash")?.is_some(),
-        had_password: row.get("had_password")?,
         has_second_factor: is_set("factor_step")?,
         is_suspended: is_set("suspended_at")?,
-        link_until: row.get("link_until")?,
-        last_seen_at: row.get("seen_at")?,
-    })
+    }))
 }

@@ -3,7 +3,7 @@
 use super::teams::UserTeams;
 use super::{Row, StoreError, Tx, to_json_column};
 use crate::{from_row, params};
-use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::people::teams::{Grant, token_teams};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -23,7 +23,7 @@ pub struct ApiToken {
     /// The first characters of the token.
     pub prefix: String,
     /// ID of the user or token that created this token.
-    pub created_by: UserId,
+    pub created_by: ActorId,
     /// The user who owns the token. The token's role is capped at this user's role.
     pub person_id: UserId,
     /// The owner's role, or `None` if the owner is suspended or deleted.
@@ -102,8 +102,10 @@ pub async fn find_by_hash(
     now: Timestamp,
 ) -> Result<Option<(OrganisationId, ApiToken)>, StoreError> {
     const SQL: &str = select!("t.token_hash = $1 AND (t.expires_at IS NULL OR t.expires_at > $2)");
-    let row = tx.fetch_optional(SQL, params![token_hash, now]).await?;
-    row.map(|row| Ok((row.get("organisation_id")?, token_from_row(&row)?))).transpose()
+    tx.fetch_optional_as(SQL, params![token_hash, now], |row| {
+        Ok((row.get("organisation_id")?, token_from_row(row)?))
+    })
+    .await
 }
 
 /// Returns `true` if the token's last-used time is stale enough to be updated.
@@ -125,7 +127,7 @@ pub async fn update_last_used(
 /// Returns all unrevoked tokens, most recent first.
 pub async fn list(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 ORDER BY t.id DESC");
-    tx.fetch_all(SQL, params![organisation]).await?.iter().map(token_from_row).collect()
+    tx.fetch_as(SQL, params![organisation], token_from_row).await
 }
 
 /// Returns the token with the given ID, unless it has been revoked.
@@ -135,11 +137,7 @@ pub async fn get(
     id: ApiTokenId,
 ) -> Result<Option<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 AND t.id = $2");
-    tx.fetch_optional(SQL, params![organisation, id])
-        .await?
-        .as_ref()
-        .map(token_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation, id], token_from_row).await
 }
 
 /// Returns the IDs of a user's tokens, including revoked tokens.
@@ -193,10 +191,7 @@ pub async fn revoke(
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "UPDATE api_tokens SET revoked_at = $3
         WHERE organisation_id = $1 AND id = $2 AND revoked_at IS NULL RETURNING name";
-    tx.fetch_optional(SQL, params![organisation, id, now])
-        .await?
-        .map(|row| row.get("name"))
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation, id, now], |row| row.get("name")).await
 }
 
 /// Revokes all of a user's tokens, because the user may have kept copies of them.

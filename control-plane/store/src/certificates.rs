@@ -3,14 +3,13 @@
 
 use super::history::decode_outcome;
 use super::{Row, StoreError, Tx};
-use crate::params;
+use crate::{damage, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::incident::certificate::{Certificate, TRACKING_WINDOW, WarningState};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::Details;
-use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An `(organisation ID, monitor ID)` pair.
@@ -48,8 +47,10 @@ pub async fn list_tracked(
 ) -> Result<Vec<MonitorKey>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id FROM expiring_certificates
         WHERE (organisation_id, monitor_id) > ($1, $2) ORDER BY organisation_id, monitor_id LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![after_key.0, after_key.1, limit]).await?;
-    rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).collect()
+    tx.fetch_as(SQL, params![after_key.0, after_key.1, limit], |row| {
+        Ok((row.get("organisation_id")?, row.get("monitor_id")?))
+    })
+    .await
 }
 
 /// Returns the expiry warnings already issued, keyed by monitor ID.
@@ -121,7 +122,7 @@ pub async fn load_observed_certificates(
 fn certificate_from_row(row: &Row) -> Result<Option<Certificate>, StoreError> {
     let Some(expires_s) = row.get::<Option<i64>>("certificate_expires_s")? else { return Ok(None) };
     let details = row.get::<Option<Vec<u8>>>("details")?;
-    let tls = details.and_then(|bytes| Details::decode(bytes.as_slice()).ok()?.tls);
+    let tls = details.and_then(|bytes| damage::decode::<Details>("details", &bytes)?.tls);
     let lifetime_ms = tls.map(|tls| tls.lifetime_s.saturating_mul(1_000)).filter(|ms| *ms > 0);
     let expires_at = Timestamp::from_millis(expires_s.saturating_mul(1_000));
     Ok(Some(Certificate { expires_at, lifetime: lifetime_ms.map(TimeDelta::from_millis) }))

@@ -108,8 +108,7 @@ pub async fn find_by_name(
     name: &str,
 ) -> Result<Option<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND name = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, name]).await?;
-    row.as_ref().map(channel_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, name], channel_from_row).await
 }
 
 /// Returns all of the organisation's channels, ordered by name.
@@ -118,8 +117,7 @@ pub async fn list_all(
     organisation_id: OrganisationId,
 ) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 ORDER BY name LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::MAX_CHANNELS]).await?;
-    rows.iter().map(channel_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, crate::limits::MAX_CHANNELS], channel_from_row).await
 }
 
 /// Returns the default channels, ordered by name. These are used for monitors that don't specify
@@ -130,8 +128,7 @@ pub async fn list_defaults(
 ) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str =
         "SELECT * FROM channels WHERE organisation_id = $1 AND is_default ORDER BY name LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::MAX_CHANNELS]).await?;
-    rows.iter().map(channel_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, crate::limits::MAX_CHANNELS], channel_from_row).await
 }
 
 /// Looks up a channel by ID.
@@ -141,8 +138,7 @@ pub async fn get(
     id: ChannelId,
 ) -> Result<Option<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
-    row.as_ref().map(channel_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, id], channel_from_row).await
 }
 
 /// Looks up a channel by ID and locks it until the transaction ends.
@@ -155,8 +151,7 @@ pub async fn lock(
     const SELECT_FOR_UPDATE: &str =
         "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2 FOR UPDATE";
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
-    let row = tx.fetch_optional(sql, params![organisation_id, id]).await?;
-    row.as_ref().map(channel_from_row).transpose()
+    tx.fetch_optional_as(sql, params![organisation_id, id], channel_from_row).await
 }
 
 /// Locks the named channels so that they cannot be deleted before the transaction ends.
@@ -199,8 +194,7 @@ pub async fn list(
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id > $2
         ORDER BY id LIMIT $3";
     let after_id = after_id.unwrap_or(ChannelId::nil());
-    let rows = tx.fetch_all(SQL, params![organisation_id, after_id, limit]).await?;
-    rows.iter().map(channel_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, after_id, limit], channel_from_row).await
 }
 
 /// Returns the number of channels in the organisation.
@@ -400,8 +394,8 @@ pub(super) fn channel_from_row(row: &Row) -> Result<Channel, StoreError> {
         get: organisation_id, id, name, team, sealed_config, sealed_secret, is_default,
             failing_since, time_zone, send_resolved, include_response, revision, created_at, updated_at;
         .. config: read_config(row)?,
-        templates: read_templates(row)?,
-        fallback: row.get::<Option<String>>("fallback")?.map(|_| row.json("fallback")).transpose()?,
+        templates: row.json_optional("templates")?.unwrap_or_default(),
+        fallback: row.json_optional("fallback")?,
         remind_every: remind_every.map(|interval| Span(interval.abs().to_std())),
         signing: from_row!(row => SigningKeys {
             get: sealed_signer, public_key, sealed_previous, previous_until;
@@ -414,12 +408,4 @@ fn read_config(row: &Row) -> Result<ChannelConfig, StoreError> {
     let kind: ChannelKind = row.parse("kind")?;
     ChannelConfig::stored(kind, row.json("open_config")?)
         .map_err(|error| StoreError::Column { column: "open_config", source: Box::new(error) })
-}
-
-fn read_templates(row: &Row) -> Result<Templates, StoreError> {
-    let text: Option<String> = row.get("templates")?;
-    let parsed = text.map(|text| serde_json::from_str(&text)).transpose();
-    parsed
-        .map(Option::unwrap_or_default)
-        .map_err(|error| StoreError::Column { column: "templates", source: Box::new(error) })
 }

@@ -4,7 +4,7 @@
 
 use super::{Row, StoreError, Tx, incidents};
 use crate::{from_row, params};
-use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, IncidentId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
 /// A user's comment on an incident.
@@ -12,7 +12,7 @@ use hyperverge_control_core::time::Timestamp;
 pub struct Comment {
     /// The comment's event number in the incident timeline.
     pub number: i64,
-    pub author_id: UserId,
+    pub author_id: ActorId,
     pub text: String,
     pub created_at: Timestamp,
 }
@@ -22,7 +22,7 @@ pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
-    author_id: UserId,
+    author_id: ActorId,
     text: &str,
     now: Timestamp,
 ) -> Result<Option<Comment>, StoreError> {
@@ -54,9 +54,8 @@ pub async fn list_page(
 ) -> Result<Vec<Comment>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_comments
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
-    let rows =
-        tx.fetch_all(SQL, params![organisation_id, incident_id, after_number, limit]).await?;
-    rows.iter().map(comment_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, incident_id, after_number, limit], comment_from_row)
+        .await
 }
 
 /// Returns the number of comments on an incident.

@@ -9,7 +9,7 @@ use super::segments::{self, PackedDay};
 use super::series::{self, Series};
 use super::{StoreError, Tx};
 use crate::history::MIN_UNIX_TIME;
-use crate::params;
+use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::series::{StoredCheck, UTC_DAY_LENGTH, epoch_day};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
@@ -35,18 +35,13 @@ pub async fn list_due(
 ) -> Result<Vec<Series>, StoreError> {
     const SQL: &str = "SELECT id, organisation_id, monitor_id, region_id FROM series
         WHERE compacted_at < $1 ORDER BY compacted_at LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![cutoff, limit]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(Series {
-                id: row.get("id")?,
-                organisation_id: row.get("organisation_id")?,
-                monitor_id: row.get("monitor_id")?,
-                region_id: row.get("region_id")?,
-                region: String::new(),
-            })
-        })
-        .collect()
+    tx.fetch_as(SQL, params![cutoff, limit], |row| {
+        Ok(from_row!(row => Series {
+            get: id, organisation_id, monitor_id, region_id;
+            .. region: String::new(),
+        }))
+    })
+    .await
 }
 
 /// Packs up to `limit` of the oldest checks that were due before `cutoff`.

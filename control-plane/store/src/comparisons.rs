@@ -4,7 +4,7 @@ use super::results::{Direction, load_range, load_recent};
 use super::series::Series;
 use super::{StoreError, Tx, to_json_column};
 use crate::limits::MIN_COMPACTION_AGE;
-use crate::params;
+use crate::{Row, damage, params};
 use hyperverge_control_core::agreement::{CHECKS_PER_REGION, Difference, Reading, extract_reading};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
@@ -13,7 +13,6 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::monitor::Aspect;
 use hyperverge_protocol::outcome::Details;
 use hyperverge_protocol::wire;
-use prost::Message;
 use std::collections::BTreeMap;
 
 /// Enables or disables cross-region comparison for a monitor.
@@ -39,8 +38,7 @@ pub async fn list_due(
 ) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id FROM comparisons
         WHERE organisation_id = $1 AND look_at <= $2 ORDER BY look_at LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, now, limit]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, now, limit], |row| row.get("monitor_id")).await
 }
 
 /// Returns the stored differences between regions, keyed by monitor ID.
@@ -55,7 +53,8 @@ pub async fn load_differences(
     let sql = crate::in_list_sql!(tx, "SELECT monitor_id, difference FROM comparisons
         WHERE organisation_id = $1 AND difference IS NOT NULL AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("difference")?))).collect()
+    let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.json("difference")?));
+    Ok(rows.iter().filter_map(|row| row.read_or_report(parse_row)).collect())
 }
 
 /// Schedules the monitor's next comparison.
@@ -135,7 +134,7 @@ impl ComparisonFilter {
         let rows = checks.into_iter().map(|check| check.row).filter(should_compare);
         let mut readings: Vec<Reading> = rows
             .filter_map(|row| {
-                let details = wire::Details::decode(&row.details?[..]).unwrap_or_default();
+                let details = damage::decode::<wire::Details>("details", &row.details?)?;
                 extract_reading(self.aspect, row.started.to_millis(), &Details::from_wire(&details))
             })
             .collect();

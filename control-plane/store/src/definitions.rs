@@ -103,7 +103,7 @@ pub async fn find<S: Spec>(
     name: Option<&str>,
 ) -> Result<Vec<Definition<S>>, StoreError> {
     let pattern = name.map_or("%".to_owned(), super::references::like_pattern);
-    tx.fetch_all(S::LIKE, params![organisation, pattern]).await?.iter().map(read).collect()
+    tx.fetch_as(S::LIKE, params![organisation, pattern], read).await
 }
 
 pub async fn delete<S: Spec>(

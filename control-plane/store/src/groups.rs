@@ -6,6 +6,7 @@
 //! failures, and one for an outage confirmed by enough regions.
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid};
+use crate::incidents::monitor_id_from_row;
 use crate::limits::TIMELINE_NOTE_BATCH_SIZE;
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
@@ -25,7 +26,7 @@ pub async fn list_open(
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND state = 'open'
         ORDER BY newest_started_at DESC, id LIMIT $2";
-    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, limit], group_from_row).await
 }
 
 /// Returns the open groups whose incidents have all resolved. An incident whose notification was
@@ -40,7 +41,7 @@ pub async fn list_ready_to_close(
             WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
                 AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY g.id LIMIT $2";
-    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, limit], group_from_row).await
 }
 
 /// Finds the groups that the given incidents belong to, and returns the monitor ID of each group's
@@ -59,9 +60,7 @@ pub async fn primary_incident_monitor_ids(
         WHERE i.organisation_id = $1 AND g.state = 'open'
             AND l.subject_kind = 'monitor' AND i.id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
-    let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
-    let ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
-    Ok(ids.into_iter().flatten().collect())
+    Ok(rows.iter().filter_map(monitor_id_from_row).collect())
 }
 
 /// Looks up a group by ID.
@@ -71,11 +70,7 @@ pub async fn get(
     id: GroupId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, id])
-        .await?
-        .as_ref()
-        .map(group_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, id], group_from_row).await
 }
 
 /// Returns the group whose primary incident is `incident_id`.
@@ -86,11 +81,7 @@ pub async fn find_by_primary_incident(
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, incident_id])
-        .await?
-        .as_ref()
-        .map(group_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, incident_id], group_from_row).await
 }
 
 /// Returns the groups whose primary incident is in `incident_ids`.
@@ -112,7 +103,7 @@ pub async fn get_many(
 ) -> Result<Vec<StoredGroup>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT * FROM incident_groups WHERE organisation_id = $1
         AND id ", uuids "$2", " ORDER BY id");
-    tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(group_from_row).collect()
+    tx.fetch_as(sql, params![organisation_id, ids], group_from_row).await
 }
 
 /// Returns a page of groups with an ID lower than `before_id`, most recent first.
@@ -130,7 +121,7 @@ pub async fn list_page(
         ORDER BY id DESC LIMIT $4";
     let state = is_open.map_or("", |open| if open { "open" } else { "resolved" });
     let values = params![organisation_id, before_id.unwrap_or(GroupId::max()), state, limit];
-    tx.fetch_all(SQL, values).await?.iter().map(group_from_row).collect()
+    tx.fetch_as(SQL, values, group_from_row).await
 }
 
 /// Incident counts for a group.
@@ -156,19 +147,13 @@ pub async fn load_sizes(
             COUNT(CASE WHEN state = 'acknowledged' THEN 1 END) AS acknowledged,
             COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", " GROUP BY group_id");
-    let read_count = |row: &Row, column| -> Result<u32, StoreError> {
-        Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
-    };
-
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     rows.iter()
         .map(|row| {
-            let size = GroupSize {
-                members: read_count(row, "members")?,
-                unresolved_count: read_count(row, "failing")?,
-                acknowledged_count: read_count(row, "acknowledged")?,
-                outages: read_count(row, "outages")?,
-            };
+            let size = from_row!(row => GroupSize {
+                get: members, unresolved_count = "failing", acknowledged_count = "acknowledged",
+                    outages;
+            });
             Ok((row.get("group_id")?, size))
         })
         .collect()
@@ -202,7 +187,7 @@ pub async fn silenced_members(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
-    const SQL: &str = "SELECT i.subject_id, i.details, s.id AS silence_id, s.ends_at
+    const SQL: &str = "SELECT i.id, i.subject_id, i.details, s.id AS silence_id, s.ends_at
         FROM suppressions s
         JOIN incident_groups g
             ON g.organisation_id = s.organisation_id AND g.lead_incident_id = s.incident_id
@@ -214,7 +199,7 @@ pub async fn silenced_members(
 
     let mut members = BTreeMap::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, now]).await? {
-        if let Ok(id) = row.get::<String>("subject_id")?.parse::<MonitorId>()
+        if let Some(id) = monitor_id_from_row(row)
             && !super::incidents::is_exempt_from_silence(row)?
         {
             members.insert(id, row.get::<Timestamp>("ends_at")?);

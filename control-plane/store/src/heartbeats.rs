@@ -4,7 +4,7 @@
 
 use super::{Row, StoreError, Tx, presence, to_json_column};
 use crate::limits::MAX_JOB_REPORTS;
-use crate::{from_row, params};
+use crate::{damage, from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::heartbeat::{
@@ -63,8 +63,10 @@ pub async fn find_by_key(
     key: &str,
 ) -> Result<Option<(OrganisationId, MonitorId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id FROM heartbeats WHERE key_hash = $1";
-    let row = tx.fetch_optional(SQL, params![hash_key(key)]).await?;
-    row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).transpose()
+    tx.fetch_optional_as(SQL, params![hash_key(key)], |row| {
+        Ok((row.get("organisation_id")?, row.get("monitor_id")?))
+    })
+    .await
 }
 
 /// Returns the secret key in a monitor's ping URL, or `None` if it is missing or cannot be
@@ -79,7 +81,11 @@ pub async fn load_key(
     let row = tx.fetch_optional(SQL, params![organisation_id, monitor_id]).await?;
     let encrypted: Option<Vec<u8>> = row.map_or(Ok(None), |row| row.get("sealed_key"))?;
     let context = key_encryption_context(organisation_id, monitor_id);
-    let key = encrypted.and_then(|ciphertext| keys.decrypt(context.as_bytes(), &ciphertext).ok());
+    let key = encrypted.and_then(|ciphertext| {
+        keys.decrypt(context.as_bytes(), &ciphertext)
+            .inspect_err(|error| damage::report("sealed_key", Some(monitor_id.as_uuid()), error))
+            .ok()
+    });
     Ok(key.and_then(|key| String::from_utf8(key).ok()))
 }
 
@@ -114,13 +120,12 @@ pub async fn load_states(
     let parse_row = |row: &Row| {
         let recoveries = from_row!(row => RecoveryLimiter {
             get: refilled_at, settles_at;
-            .. fault: row.json("last_fault")?,
+            json_or_report: fault = "last_fault";
         });
-        let carryover: Option<String> = row.get("carryover")?;
-        let carryover = carryover.and_then(|text| serde_json::from_str(&text).ok());
         let state = from_row!(row => PingHistory {
             get: watched_since, started_at, ended_at, failure;
-            .. recoveries: recoveries, carryover: carryover, downtimes: Vec::new(),
+            json_or_report: carryover;
+            .. recoveries, downtimes: Vec::new(),
                 recent_pings: Vec::new(), oldest_spooled_at: None,
         });
         Ok((row.get("monitor_id")?, state))
@@ -204,8 +209,7 @@ pub async fn list_due(
 ) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id FROM heartbeats
         WHERE organisation_id = $1 AND look_at <= $2 ORDER BY look_at LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, now, limit]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, now, limit], |row| row.get("monitor_id")).await
 }
 
 /// Schedules a heartbeat monitor's next evaluation.

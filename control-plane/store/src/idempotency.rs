@@ -3,7 +3,7 @@
 //! A request first claims its key. It then either stores its response or releases the key.
 
 use super::{StoreError, Tx};
-use crate::params;
+use crate::{from_row, params};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
@@ -76,9 +76,5 @@ pub async fn find(
     let Some(row) = tx.fetch_optional(SQL, params![organisation, key]).await? else {
         return Ok(None);
     };
-    Ok(Some(StoredResponse {
-        request_hash: row.get("request_hash")?,
-        status: row.get("status")?,
-        body: row.get("body")?,
-    }))
+    Ok(Some(from_row!(row => StoredResponse { get: request_hash, status, body; })))
 }

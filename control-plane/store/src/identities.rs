@@ -85,11 +85,7 @@ pub async fn find_by_subject(
     subject: &str,
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str = "SELECT * FROM identities WHERE issuer = $1 AND subject = $2";
-    tx.fetch_optional(SQL, params![issuer, subject])
-        .await?
-        .as_ref()
-        .map(identity_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![issuer, subject], identity_from_row).await
 }
 
 /// Returns the user's identity at the given issuer, if any.
@@ -100,8 +96,7 @@ pub async fn find_by_user(
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str =
         "SELECT * FROM identities WHERE issuer = $1 AND organisation_id = $2 AND user_id = $3";
-    let row = tx.fetch_optional(SQL, params![issuer, organisation, user]).await?;
-    row.as_ref().map(identity_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![issuer, organisation, user], identity_from_row).await
 }
 
 /// Returns all of the organisation's identities at the given issuer.
@@ -111,7 +106,7 @@ pub async fn list(
     organisation: OrganisationId,
 ) -> Result<Vec<Identity>, StoreError> {
     const SQL: &str = "SELECT * FROM identities WHERE issuer = $1 AND organisation_id = $2";
-    tx.fetch_all(SQL, params![issuer, organisation]).await?.iter().map(identity_from_row).collect()
+    tx.fetch_as(SQL, params![issuer, organisation], identity_from_row).await
 }
 
 /// Claims the identity that is most overdue for revalidation.
@@ -127,11 +122,7 @@ pub async fn claim_due(
         WHERE check_at <= $2 AND (organisation_id, user_id) IN (SELECT organisation_id, user_id
             FROM identities WHERE issuer = $1 AND check_at <= $2 ORDER BY check_at LIMIT 1)
         RETURNING *";
-    tx.fetch_optional(SQL, params![issuer, now, retry_at])
-        .await?
-        .as_ref()
-        .map(identity_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![issuer, now, retry_at], identity_from_row).await
 }
 
 /// Deletes a user's SSO identity. Returns whether it existed.

@@ -38,12 +38,10 @@ pub async fn acquire(
 
     let now = tx.now().await?;
     let held_until = now + duration;
-    let row =
-        tx.fetch_optional(SQL, params![organisation_id, name, holder, now, held_until]).await?;
-    row.map(|row| {
+    tx.fetch_optional_as(SQL, params![organisation_id, name, holder, now, held_until], |row| {
         Ok(Lease { organisation_id, name, holder, fencing_token: row.get("fence")?, held_until })
     })
-    .transpose()
+    .await
 }
 
 /// Returns `true` if `lease` is unexpired and its fencing token is current. If so, locks the lease
@@ -93,6 +91,6 @@ pub(super) async fn read_timestamp(
     name: &str,
 ) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
-    let row = tx.fetch_optional(SQL, params![OrganisationId::nil(), name]).await?;
-    row.map(|row| row.get("held_until")).transpose()
+    tx.fetch_optional_as(SQL, params![OrganisationId::nil(), name], |row| row.get("held_until"))
+        .await
 }

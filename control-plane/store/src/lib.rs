@@ -38,6 +38,7 @@ pub mod comments;
 pub mod compaction;
 pub mod comparisons;
 pub mod confirmations;
+pub mod damage;
 pub mod definitions;
 pub mod deliveries;
 pub mod durations;
@@ -149,16 +150,20 @@ macro_rules! params {
 
 /// Builds a struct from a row whose column names match the field names.
 ///
-/// Each group lists a [`Row`] method and the fields to read with it. Any other fields follow `..`,
-/// as in `from_row!(row => Agent { get: id, region; parse: state; .. spec: specs::read(row)? })`.
+/// Each group lists a [`Row`] method and the fields to read with it. Write `field = "column"` if the
+/// names differ. Any other fields follow `..`, as in
+/// `from_row!(row => Agent { get: id, region; parse: state; .. spec: specs::read(row)? })`.
 #[macro_export]
 macro_rules! from_row {
+    (@column $field:ident) => { stringify!($field) };
+    (@column $field:ident $column:literal) => { $column };
     ($row:expr => $name:ident {
-        $($method:ident: $($field:ident),+;)+ $(.. $($other:ident: $value:expr),+ $(,)?)?
+        $($method:ident: $($field:ident $(= $column:literal)?),+;)+
+        $(.. $($other:ident $(: $value:expr)?),+ $(,)?)?
     }) => {
         $name {
-            $($($field: $row.$method(stringify!($field))?,)+)+
-            $($($other: $value,)+)?
+            $($($field: $row.$method($crate::from_row!(@column $field $($column)?))?,)+)+
+            $($($other $(: $value)?,)+)?
         }
     };
 }

@@ -192,3 +192,6 @@ pub const MAX_GROUP_UPDATE_DELAY: TimeDelta = TimeDelta::from_secs(45);
 pub const MAX_FALLBACK_MESSAGES: i64 = 500;
 /// Maximum number of fallback messages added to incident timelines in one run.
 pub const FALLBACK_TIMELINE_BATCH_SIZE: i64 = 200;
+
+/// Minimum time between log messages about unreadable values in the same column.
+pub const DAMAGE_LOG_INTERVAL: Duration = Duration::from_secs(60);

@@ -2,7 +2,7 @@
 
 use super::{Row, StoreError, Tx, api_tokens, to_json_column, users};
 use crate::{from_row, params};
-use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, OrganisationId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
 
@@ -19,7 +19,7 @@ pub struct Link {
     pub role: Role,
     /// The teams that the invited user joins.
     pub teams: Vec<String>,
-    pub created_by: UserId,
+    pub created_by: ActorId,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
 }
@@ -61,8 +61,7 @@ pub async fn redeem(
 ) -> Result<Option<Link>, StoreError> {
     const SQL: &str = "DELETE FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3
         RETURNING organisation_id, email, role, teams, created_by, created_at, expires_at";
-    let row = tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?;
-    row.map(|row| link_from_row(&row)).transpose()
+    tx.fetch_optional_as(SQL, params![token_hash, purpose, now], link_from_row).await
 }
 
 /// Looks up an unexpired link by token hash, without redeeming it.
@@ -75,11 +74,7 @@ pub async fn find(
     const SQL: &str =
         "SELECT organisation_id, email, role, teams, created_by, created_at, expires_at
         FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3";
-    tx.fetch_optional(SQL, params![token_hash, purpose, now])
-        .await?
-        .as_ref()
-        .map(link_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![token_hash, purpose, now], link_from_row).await
 }
 
 /// Returns the pending invitations, ordered by email address.
@@ -92,14 +87,13 @@ pub async fn list_invitations(
         "SELECT organisation_id, email, role, teams, created_by, created_at, expires_at
         FROM links WHERE organisation_id = $1 AND purpose = 'invitation' AND expires_at > $2
         ORDER BY email";
-    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(link_from_row).collect()
+    tx.fetch_as(SQL, params![organisation, now], link_from_row).await
 }
 
 /// Returns the email address of the user who created a link, either directly or with an API token.
 pub async fn creator_email(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreError> {
-    let token_id = ApiTokenId::from_uuid(link.created_by.as_uuid());
-    let token = api_tokens::get(tx, link.organisation_id, token_id).await?;
-    let user_id = token.map_or(link.created_by, |token| token.person_id);
+    let token = api_tokens::get(tx, link.organisation_id, link.created_by.as_token()).await?;
+    let user_id = token.map_or(link.created_by.as_user(), |token| token.person_id);
     Ok(users::get(tx, link.organisation_id, user_id).await?.map(|user| user.email))
 }
 

@@ -147,10 +147,10 @@ pub async fn list_for_user(
             AND u.generation = s.generation
         WHERE s.organisation_id = $1 AND s.user_id = $2 AND s.revoked_at IS NULL
         GROUP BY s.family_id HAVING MAX(s.expires_at) > $3 ORDER BY MAX(s.created_at) DESC";
-    let rows = tx.fetch_all(SQL, params![organisation, user, now]).await?;
-    rows.iter()
-        .map(|row| Ok(from_row!(row => ActiveSession { get: family, began_at, seen_at, client; })))
-        .collect()
+    tx.fetch_as(SQL, params![organisation, user, now], |row| {
+        Ok(from_row!(row => ActiveSession { get: family, began_at, seen_at, client; }))
+    })
+    .await
 }
 
 /// Returns the user's role and generation counter, or `None` if the session is no longer active.
@@ -164,8 +164,10 @@ pub async fn validate_session(
         WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL AND EXISTS (SELECT 1 FROM sessions
             WHERE sessions.organisation_id = $1 AND sessions.family_id = $3
                 AND sessions.user_id = $2 AND sessions.revoked_at IS NULL)";
-    let row = tx.fetch_optional(SQL, params![organisation, user, family]).await?;
-    row.map(|row| Ok((row.parse("role")?, row.get("generation")?))).transpose()
+    tx.fetch_optional_as(SQL, params![organisation, user, family], |row| {
+        Ok((row.parse("role")?, row.get("generation")?))
+    })
+    .await
 }
 
 fn session_from_row(row: &Row) -> Result<LoginSession, StoreError> {

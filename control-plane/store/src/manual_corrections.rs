@@ -4,7 +4,7 @@ use super::{
     Record, Row, StoreError, Table, Tx, Value, encode_json_rows, encode_json_uuid, to_json_column,
 };
 use crate::{from_row, params};
-use hyperverge_control_core::ids::{CorrectionId, MonitorId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, CorrectionId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::ManualCorrection;
@@ -18,7 +18,7 @@ pub struct StoredCorrection {
     pub monitors: Vec<String>,
     pub labels: Labels,
     pub monitor_count: i64,
-    pub created_by: UserId,
+    pub created_by: ActorId,
     pub created_at: Timestamp,
 }
 
@@ -87,10 +87,10 @@ pub(super) async fn list_for_monitors(
         WHERE m.organisation_id = $1 AND c.organisation_id = $1 AND c.id = m.correction_id
             AND c.ends_at > $2 AND c.starts_at < $3 AND m.monitor_id ", uuids "$4",
         " ORDER BY c.starts_at, c.id");
-    let rows = tx.fetch_all(sql, params![organisation, range.start, range.end, monitors]).await?;
-    rows.iter()
-        .map(|row| Ok((row.get("monitor_id")?, correction_from_row(row)?, row.json("labels")?)))
-        .collect()
+    tx.fetch_as(sql, params![organisation, range.start, range.end, monitors], |row| {
+        Ok((row.get("monitor_id")?, correction_from_row(row)?, row.json("labels")?))
+    })
+    .await
 }
 
 fn correction_from_row(row: &Row) -> Result<ManualCorrection, StoreError> {

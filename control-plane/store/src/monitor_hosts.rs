@@ -4,7 +4,7 @@
 //! older release created, until [`index_missing`] fills it in.
 
 use super::{StoreError, Tx, confirmations, specs};
-use crate::params;
+use crate::{from_row, params};
 use hyperverge_control_core::evaluation::{HOST_OUTAGE_WINDOW, HostMonitor, MAX_HOST_MONITORS};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -36,8 +36,8 @@ pub async fn index_missing(tx: &mut Tx, limit: i64) -> Result<(), StoreError> {
         let organisation_id: OrganisationId = row.get("organisation_id")?;
         let id: MonitorId = row.get("id")?;
         // A specification that only a newer release can parse gets an empty host.
-        let host =
-            specs::redacted_from_row(&row).map(|spec| column_value(&spec)).unwrap_or_default();
+        let spec = row.read_or_report(specs::redacted_from_row);
+        let host = spec.map(|spec| column_value(&spec)).unwrap_or_default();
         tx.execute(UPDATE, params![organisation_id, id, host]).await?;
     }
     Ok(())
@@ -88,13 +88,12 @@ pub async fn load_states(
     rows.iter()
         .map(|row| {
             let monitor_id = row.get("id")?;
-            Ok(HostMonitor {
-                monitor_id,
-                verdict: row.parse("verdict")?,
-                since: row.get("since")?,
-                failing_since: row.get("failing_since")?,
+            Ok(from_row!(row => HostMonitor {
+                parse: verdict;
+                get: since, failing_since;
+                .. monitor_id,
                 last_round: rounds.get(&monitor_id).map(|(_, round)| *round),
-            })
+            }))
         })
         .collect()
 }

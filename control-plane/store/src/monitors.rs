@@ -172,8 +172,7 @@ pub async fn get(
     id: MonitorId,
 ) -> Result<Option<Monitor>, StoreError> {
     const SQL: &str = select!("m.id = $2");
-    let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
-    row.map(|row| monitor_from_row(&row)).transpose()
+    tx.fetch_optional_as(SQL, params![organisation, id], monitor_from_row).await
 }
 
 /// Looks up a monitor by name.
@@ -183,8 +182,7 @@ pub async fn find_by_name(
     name: &str,
 ) -> Result<Option<Monitor>, StoreError> {
     const SQL: &str = select!("m.name = $2");
-    let row = tx.fetch_optional(SQL, params![organisation, name]).await?;
-    row.map(|row| monitor_from_row(&row)).transpose()
+    tx.fetch_optional_as(SQL, params![organisation, name], monitor_from_row).await
 }
 
 /// Loads a monitor and locks it against concurrent changes until the transaction ends.
@@ -209,9 +207,10 @@ pub async fn lock_all(
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let select_for_update = crate::in_list_sql!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
-    let rows =
-        tx.fetch_all(tx.for_update(select, select_for_update), params![organisation, ids]).await?;
-    rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
+    tx.fetch_as(tx.for_update(select, select_for_update), params![organisation, ids], |row| {
+        Ok((row.get("id")?, row.get("name")?))
+    })
+    .await
 }
 
 /// Returns a page of monitors in name order, starting after `after_name`.
@@ -222,8 +221,7 @@ pub async fn list_page(
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
     const SQL: &str = select!("m.name > $2 ORDER BY m.name LIMIT $3");
-    let rows = tx.fetch_all(SQL, params![organisation, after_name, limit]).await?;
-    rows.iter().map(monitor_from_row).collect()
+    tx.fetch_as(SQL, params![organisation, after_name, limit], monitor_from_row).await
 }
 
 /// Returns the monitors with the given IDs, ordered by name.
@@ -243,8 +241,7 @@ pub async fn get_many(
             (SELECT source FROM sources
                 WHERE organisation_id = $1 AND kind = 'Monitor' AND resource_id = m.id) AS source
         FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.name || ''");
-    let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
-    rows.iter().map(monitor_from_row).collect()
+    tx.fetch_as(sql, params![organisation, ids], monitor_from_row).await
 }
 
 /// Returns the ID and name of each monitor that explicitly lists `region`, ordered by name.
@@ -463,7 +460,7 @@ pub async fn latest_specs(
 
     let mut specs = BTreeMap::new();
     for row in &rows {
-        if let Ok(spec) = spec_cache::get_or_parse(row) {
+        if let Some(spec) = row.read_or_report(spec_cache::get_or_parse) {
             specs.insert(row.get("monitor_id")?, spec);
         }
     }
@@ -513,7 +510,7 @@ pub async fn deleted_ids_by_name(
         &tx.fetch_all(SQL, params![organisation, since, MAX_DELETED_MONITORS_SCANNED]).await?
     {
         if let Some(spec) =
-            specs::redacted_from_row(row).ok().filter(|spec| names.contains(&spec.name))
+            row.read_or_report(specs::redacted_from_row).filter(|spec| names.contains(&spec.name))
         {
             ids.entry(spec.name).or_insert(row.get("monitor_id")?);
         }
@@ -541,7 +538,8 @@ pub async fn load_enabled(
     let parse_row = |row: &Row| {
         let id: MonitorId = row.get("id")?;
         let revision: i64 = row.get("revision")?;
-        Ok(spec_cache::get_or_parse(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
+        let spec = row.read_or_report(spec_cache::get_or_parse);
+        Ok(spec.map(|spec| (id, FleetMonitor::new(revision, spec))))
     };
     Ok(tx
         .fetch_as(sql, params![organisation, ids], parse_row)

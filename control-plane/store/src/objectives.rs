@@ -4,7 +4,7 @@ use super::definitions::{self, Definition};
 use super::incidents::Incident;
 use super::{StoreError, Tx, to_json_column};
 use crate::limits::MAX_OBJECTIVE_STATE_AGE;
-use crate::params;
+use crate::{Row, params};
 use hyperverge_api_types::ObjectiveState;
 use hyperverge_control_core::ids::{IncidentId, ObjectiveId, OrganisationId};
 use hyperverge_control_core::objective::ObjectiveSpec;
@@ -19,7 +19,7 @@ pub async fn organisations_to_evaluate(tx: &mut Tx) -> Result<Vec<OrganisationId
     const SQL: &str = "SELECT organisation_id FROM objectives
         UNION SELECT organisation_id FROM incidents
             WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'objective'";
-    tx.fetch_all(SQL, params![]).await?.iter().map(|row| row.get("organisation_id")).collect()
+    tx.fetch_as(SQL, params![], |row| row.get("organisation_id")).await
 }
 
 /// Returns the calculated states of the given SLOs, omitting any that are stale or belong to an
@@ -35,7 +35,8 @@ pub async fn load_states(
         WHERE o.organisation_id = $1 AND s.calculated_at > $2 AND o.id ", uuids "$3", "");
     let ids = Vec::from_iter(objectives.iter().map(|objective| objective.id));
     let rows = tx.fetch_all(sql, params![organisation, now - MAX_OBJECTIVE_STATE_AGE, ids]).await?;
-    rows.iter().map(|row| Ok((row.get("id")?, row.json("state")?))).collect()
+    let parse_row = |row: &Row| Ok((row.get("id")?, row.json("state")?));
+    Ok(rows.iter().filter_map(|row| row.read_or_report(parse_row)).collect())
 }
 
 pub async fn save_state(

@@ -23,7 +23,7 @@ pub async fn insert(
 /// Returns the name of an organisation.
 pub async fn name(tx: &mut Tx, id: OrganisationId) -> Result<Option<String>, StoreError> {
     const SQL: &str = "SELECT name FROM organisations WHERE organisation_id = $1";
-    tx.fetch_optional(SQL, params![id]).await?.map(|row| row.get("name")).transpose()
+    tx.fetch_optional_as(SQL, params![id], |row| row.get("name")).await
 }
 
 /// Returns the name to show to invitees and customers, or `None` if the organisation is unnamed.
@@ -60,8 +60,7 @@ pub async fn claim_installation(
 /// Returns the IDs of all organisations.
 pub async fn list_ids(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM organisations ORDER BY organisation_id";
-    let rows = tx.fetch_all(SQL, params![]).await?;
-    rows.iter().map(|row| row.get("organisation_id")).collect()
+    tx.fetch_as(SQL, params![], |row| row.get("organisation_id")).await
 }
 
 /// Locks the organisation until the transaction ends, to serialise checks of organisation-wide
@@ -77,7 +76,7 @@ pub async fn lock(tx: &mut Tx, id: OrganisationId) -> Result<(), StoreError> {
 /// Returns the ID of the first organisation to register, which administers the installation.
 pub async fn primary_id(tx: &mut Tx) -> Result<Option<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM installation";
-    tx.fetch_optional(SQL, params![]).await?.map(|row| row.get("organisation_id")).transpose()
+    tx.fetch_optional_as(SQL, params![], |row| row.get("organisation_id")).await
 }
 
 /// Returns the IDs of the first organisation and of the user who registered it.

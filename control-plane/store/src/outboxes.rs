@@ -2,7 +2,7 @@
 //! messages instead of sending them.
 
 use super::{Row, StoreError, Tx};
-use crate::params;
+use crate::{from_row, params};
 use hyperverge_control_core::time::Timestamp;
 
 /// A table that queues outgoing messages.
@@ -94,10 +94,8 @@ pub async fn cancel_all(tx: &mut Tx, reason: &str, now: Timestamp) -> Result<(),
 fn message_from_row(row: &Row) -> Result<UnsentMessage, StoreError> {
     let channel: Option<String> = row.get("channel")?;
     let recipient: String = row.get("recipient")?;
-    Ok(UnsentMessage {
-        kind: row.get("kind")?,
-        subject: row.get("subject")?,
-        destination: channel.map(|channel| (channel, recipient)),
-        created_at: row.get("created_at")?,
-    })
+    Ok(from_row!(row => UnsentMessage {
+        get: kind, subject, created_at;
+        .. destination: channel.map(|channel| (channel, recipient)),
+    }))
 }

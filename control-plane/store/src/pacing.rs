@@ -37,7 +37,7 @@ pub async fn lock_pacer(
         ON CONFLICT (organisation_id, queue) DO UPDATE SET buckets = pacers.buckets RETURNING buckets";
     let idle_pacer = to_json_column("buckets", &Pacer::default())?;
     let row = tx.fetch_optional(SQL, params![organisation_id, queue.as_str(), idle_pacer]).await?;
-    row.map_or(Ok(Pacer::default()), |row| row.json("buckets"))
+    row.map_or(Ok(Pacer::default()), |row| row.json_or_report("buckets"))
 }
 
 /// Loads a pacer without locking it.
@@ -48,7 +48,7 @@ pub async fn load_pacer(
 ) -> Result<Pacer, StoreError> {
     const SQL: &str = "SELECT buckets FROM pacers WHERE organisation_id = $1 AND queue = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, queue.as_str()]).await?;
-    row.map_or(Ok(Pacer::default()), |row| row.json("buckets"))
+    row.map_or(Ok(Pacer::default()), |row| row.json_or_report("buckets"))
 }
 
 /// Stores a pacer that was loaded with [`lock_pacer`].
@@ -94,7 +94,7 @@ pub async fn lock_held_orders(
             get: id, start_by, cost;
             .. host: row.get("held_for_host")?,
             priority: if is_gate { Priority::Gate } else { Priority::TestRun },
-            region_count: usize::try_from(row.get::<i64>("region_count")?).unwrap_or(usize::MAX),
+            region_count: row.get("region_count")?,
             round: None,
         }));
     }
@@ -139,12 +139,10 @@ async fn lock_held_rounds(
             region_count: rows.len(),
             cost: row.get("cost")?,
             start_by,
-            round: Some(HeldRound {
-                endpoint: row.get("endpoint")?,
-                regions: rows.iter().map(|row| row.get("region_id")).collect::<Result<_, _>>()?,
-                requested_at: row.get("asked_at")?,
-                expires_at: row.get("expires_at")?,
-            }),
+            round: Some(from_row!(row => HeldRound {
+                get: endpoint, requested_at = "asked_at", expires_at;
+                .. regions: rows.iter().map(|row| row.get("region_id")).collect::<Result<_, _>>()?,
+            })),
         });
     }
     Ok(orders)

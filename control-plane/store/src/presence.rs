@@ -107,8 +107,8 @@ async fn load_uptime_periods(
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
             COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)
         ORDER BY heard_at DESC LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![role.as_str(), since, MAX_PERIODS]).await?;
-    rows.iter()
-        .map(|row: &Row| Ok(from_row!(row => GatewayRun { get: since, heard_at; })))
-        .collect()
+    tx.fetch_as(SQL, params![role.as_str(), since, MAX_PERIODS], |row: &Row| {
+        Ok(from_row!(row => GatewayRun { get: since, heard_at; }))
+    })
+    .await
 }

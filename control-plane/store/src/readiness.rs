@@ -14,10 +14,10 @@ pub async fn list_enabled_channels(
 ) -> Result<Vec<ChannelState>, StoreError> {
     const SQL: &str = "SELECT name, is_default, is_verified FROM channels
         WHERE organisation_id = $1 AND state = 'active' ORDER BY name";
-    let rows = tx.fetch_all(SQL, params![organisation]).await?;
-    rows.iter()
-        .map(|row| Ok(from_row!(row => ChannelState { get: name, is_default, is_verified; })))
-        .collect()
+    tx.fetch_as(SQL, params![organisation], |row| {
+        Ok(from_row!(row => ChannelState { get: name, is_default, is_verified; }))
+    })
+    .await
 }
 
 /// Returns the number of regions that have an agent online.

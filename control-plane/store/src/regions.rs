@@ -93,8 +93,7 @@ pub async fn find_by_name(
     name: &str,
 ) -> Result<Option<Region>, StoreError> {
     const SQL: &str = select!("r.name = $2");
-    let row = tx.fetch_optional(SQL, params![organisation, name]).await?;
-    row.map(|row| region_from_row(&row)).transpose()
+    tx.fetch_optional_as(SQL, params![organisation, name], region_from_row).await
 }
 
 /// Looks up a region by ID, including retired regions.
@@ -104,8 +103,7 @@ pub async fn get(
     id: RegionId,
 ) -> Result<Option<Region>, StoreError> {
     const SQL: &str = select!("r.id = $2");
-    let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
-    row.map(|row| region_from_row(&row)).transpose()
+    tx.fetch_optional_as(SQL, params![organisation, id], region_from_row).await
 }
 
 /// Returns a page of regions in name order, excluding retired regions.
@@ -116,8 +114,7 @@ pub async fn list_page(
     limit: i64,
 ) -> Result<Vec<Region>, StoreError> {
     const SQL: &str = select!("r.name > $2 AND r.retired_at IS NULL ORDER BY r.name LIMIT $3");
-    let rows = tx.fetch_all(SQL, params![organisation, after_name, limit]).await?;
-    rows.iter().map(region_from_row).collect()
+    tx.fetch_as(SQL, params![organisation, after_name, limit], region_from_row).await
 }
 
 /// Returns the number of regions in an organisation, excluding retired regions.
@@ -210,10 +207,10 @@ pub async fn former_names(
     const SQL: &str = "SELECT f.name, f.until_at, r.name AS present FROM former_region_names f
         JOIN regions r ON r.organisation_id = f.organisation_id AND r.id = f.region_id
         WHERE f.organisation_id = $1 ORDER BY f.until_at";
-    let rows = tx.fetch_all(SQL, params![organisation]).await?;
-    rows.iter()
-        .map(|row| Ok(from_row!(row => FormerName { get: name, until_at, present; })))
-        .collect()
+    tx.fetch_as(SQL, params![organisation], |row| {
+        Ok(from_row!(row => FormerName { get: name, until_at, present; }))
+    })
+    .await
 }
 
 /// Makes a region private or public, effective from `now`.

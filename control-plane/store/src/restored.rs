@@ -46,15 +46,13 @@ pub async fn list_unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, Sto
         WHERE i.resolved_at IS NULL AND g.state = 'open' AND NOT EXISTS (SELECT 1 FROM deliveries d
             WHERE d.organisation_id = i.organisation_id AND d.incident_id = i.id
                 AND (d.state = 'delivered' OR d.outcome_unknown))";
-    let rows = tx.fetch_all(SQL, params![]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => UnnotifiedIncident {
-                get: organisation_id, id, subject_id, subject_name;
-                parse: subject_kind;
-            }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![], |row| {
+        Ok(from_row!(row => UnnotifiedIncident {
+            get: organisation_id, id, subject_id, subject_name;
+            parse: subject_kind;
+        }))
+    })
+    .await
 }
 
 /// Resets an incident to the unnotified state, and closes any group in which it is the primary

@@ -1,8 +1,7 @@
 //! Storage for routes, which select channels to notify in addition to those listed on a monitor.
 
 use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column};
-use crate::limits;
-use crate::params;
+use crate::{from_row, limits, params};
 use hyperverge_control_core::ids::{OrganisationId, RouteId};
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::time::Timestamp;
@@ -74,19 +73,14 @@ pub async fn delete(
 }
 
 fn route_from_row(row: &Row) -> Result<StoredRoute, StoreError> {
-    Ok(StoredRoute {
-        id: row.get("id")?,
-        route: Route {
-            name: row.get("name")?,
-            matcher: row.json("matches")?,
-            channels: row.json("channels")?,
-            escalate: row.json("escalate")?,
-            hours: row.json("hours")?,
-        },
-        revision: row.get("revision")?,
-        created_at: row.get("created_at")?,
-        updated_at: row.get("updated_at")?,
-    })
+    let route = from_row!(row => Route {
+        get: name;
+        json: matcher = "matches", channels, escalate, hours;
+    });
+    Ok(from_row!(row => StoredRoute {
+        get: id, revision, created_at, updated_at;
+        .. route,
+    }))
 }
 
 impl Record for StoredRoute {

@@ -126,5 +126,5 @@ pub async fn is_setup_pending(tx: &mut Tx, caller: &Caller) -> Result<bool, Stor
             AND NOT EXISTS (SELECT 1 FROM sessions s
                 WHERE s.organisation_id = $1 AND s.family_id = $3 AND s.is_sso)";
     let Some(family) = caller.token_family else { return Ok(false) };
-    Ok(tx.fetch_optional(SQL, params![caller.organisation, caller.user, family]).await?.is_some())
+    Ok(tx.fetch_optional(SQL, params![caller.organisation, caller.actor, family]).await?.is_some())
 }

@@ -62,12 +62,11 @@ pub async fn first_in_range(
         Direction::OldestFirst => SELECT_OLDEST,
         Direction::NewestFirst => SELECT_LATEST,
     };
-    let row = tx.fetch_optional(sql, params![series, *days.start(), *days.end()]).await?;
-    row.map(|row| {
+    tx.fetch_optional_as(sql, params![series, *days.start(), *days.end()], |row| {
         let body: Vec<u8> = row.get("body")?;
         Ok((row.get("day")?, DaySegment::unpack(&body).map_err(body_column_error)?))
     })
-    .transpose()
+    .await
 }
 
 /// Returns all segments in `days`, oldest first.
@@ -78,10 +77,10 @@ pub async fn load_range(
 ) -> Result<Vec<DaySegment>, StoreError> {
     const SQL: &str = "SELECT body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day";
-    let rows = tx.fetch_all(SQL, params![series, *days.start(), *days.end()]).await?;
-    rows.iter()
-        .map(|row| DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(body_column_error))
-        .collect()
+    tx.fetch_as(SQL, params![series, *days.start(), *days.end()], |row| {
+        DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(body_column_error)
+    })
+    .await
 }
 
 /// Returns the daily summaries in `days`, oldest first.
@@ -92,13 +91,11 @@ pub async fn load_summaries(
 ) -> Result<Vec<(i64, DaySummary)>, StoreError> {
     const SQL: &str = "SELECT day, body FROM summaries
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day";
-    let rows = tx.fetch_all(SQL, params![series, *days.start(), *days.end()]).await?;
-    rows.iter()
-        .map(|row| {
-            let body: Vec<u8> = row.get("body")?;
-            Ok((row.get("day")?, DaySummary::unpack(&body).map_err(body_column_error)?))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![series, *days.start(), *days.end()], |row| {
+        let body: Vec<u8> = row.get("body")?;
+        Ok((row.get("day")?, DaySummary::unpack(&body).map_err(body_column_error)?))
+    })
+    .await
 }
 
 pub(super) fn body_column_error(error: UnpackError) -> StoreError {

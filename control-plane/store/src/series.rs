@@ -41,12 +41,10 @@ pub async fn list_for_monitors(
     let sql = crate::in_list_sql!(tx, "SELECT s.id, s.organisation_id, s.monitor_id, s.region_id, r.name AS region
         FROM series s CROSS JOIN regions r WHERE r.organisation_id = $1 AND r.id = s.region_id
             AND s.organisation_id = $1 AND s.monitor_id ", uuids "$2", " ORDER BY r.name");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => Series { get: id, organisation_id, monitor_id, region_id, region; }))
-        })
-        .collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
+        Ok(from_row!(row => Series { get: id, organisation_id, monitor_id, region_id, region; }))
+    })
+    .await
 }
 
 /// Returns the series ID for a monitor and region, if the series exists.

@@ -96,7 +96,7 @@ pub async fn find_unchanged<I: Id + Column>(
     let repository = owner.repository.as_deref();
     let paths = to_json_column("paths", &paths)?;
     let values = params![organisation, kind, Value::ids(ids), &owner.source, repository, paths];
-    tx.fetch_all(sql, values).await?.iter().map(|row| row.get("resource_id")).collect()
+    tx.fetch_as(sql, values, |row| row.get("resource_id")).await
 }
 
 /// Returns each resource's source name, keyed by resource ID. Manually created resources are
@@ -136,10 +136,10 @@ pub async fn list_resources(
 ) -> Result<Vec<ManagedResource>, StoreError> {
     const SQL: &str = "SELECT kind, resource_id, repository, paths FROM sources
         WHERE organisation_id = $1 AND source = $2 ORDER BY kind, resource_id";
-    let rows = tx.fetch_all(SQL, params![organisation, source]).await?;
-    rows.iter()
-        .map(|row| Ok(from_row!(row => ManagedResource { get: kind, resource_id, repository; json: paths; })))
-        .collect()
+    tx.fetch_as(SQL, params![organisation, source], |row| {
+        Ok(from_row!(row => ManagedResource { get: kind, resource_id, repository; json: paths; }))
+    })
+    .await
 }
 
 /// Counts the resources managed by each source.

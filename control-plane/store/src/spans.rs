@@ -36,7 +36,7 @@ pub async fn find_traceparent(
         WHERE organisation_id = $1 AND incident_id = $2 AND number <= $3 AND traceparent IS NOT NULL
         ORDER BY number DESC LIMIT 1";
     let values = params![organisation_id, event.incident_id, event.number];
-    tx.fetch_optional(SQL, values).await?.map(|row| row.get("traceparent")).transpose()
+    tx.fetch_optional_as(SQL, values, |row| row.get("traceparent")).await
 }
 
 /// Returns the names of the given monitors and of all regions, keyed by ID.

@@ -4,8 +4,8 @@
 //! needs them.
 
 use super::{Record, Row, StoreError, Table, Tx, Value, monitor_names, to_json_column};
-use crate::{limits, params};
-use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, SuppressionId, UserId};
+use crate::{from_row, limits, params};
+use hyperverge_control_core::ids::{ActorId, IncidentId, MonitorId, OrganisationId, SuppressionId};
 use hyperverge_control_core::notification::coverage::{Coverage, covered_periods};
 use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::Recurrence;
@@ -23,7 +23,7 @@ pub struct StoredSuppression {
     pub name_changes: NameChanges,
     /// Revision number, starting at 1. Also used as the ETag.
     pub revision: i64,
-    pub created_by: UserId,
+    pub created_by: ActorId,
     pub created_at: Timestamp,
     /// When the suppression was last edited, or `None` if it never was.
     pub updated_at: Option<Timestamp>,
@@ -265,28 +265,21 @@ async fn load_matching_periods(
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
     let expires_at: Timestamp = row.get("ends_at")?;
-    let recurrence = match row.get::<Option<String>>("repeats")? {
-        Some(_) => Some(Recurrence { until: expires_at, ..row.json("repeats")? }),
-        None => None,
-    };
+    let recurrence =
+        row.json_optional("repeats")?.map(|stored| Recurrence { until: expires_at, ..stored });
 
-    Ok(StoredSuppression {
-        suppression: Suppression {
-            id: row.get("id")?,
-            kind: row.parse("kind")?,
-            text: row.get("text")?,
-            matchers: row.json("matchers")?,
-            incident_id: row.get("incident_id")?,
-            starts_at: row.get("starts_at")?,
-            ends_at: row.get::<Option<Timestamp>>("first_ends_at")?.unwrap_or(expires_at),
-        },
+    let suppression = from_row!(row => Suppression {
+        get: id, text, incident_id, starts_at;
+        parse: kind;
+        json: matchers;
+        .. ends_at: row.get::<Option<Timestamp>>("first_ends_at")?.unwrap_or(expires_at),
+    });
+    Ok(from_row!(row => StoredSuppression {
+        json: name_changes;
+        get: revision, created_by, created_at, updated_at;
+        .. suppression,
         recurrence,
-        name_changes: row.json("name_changes")?,
-        revision: row.get("revision")?,
-        created_by: row.get("created_by")?,
-        created_at: row.get("created_at")?,
-        updated_at: row.get("updated_at")?,
-    })
+    }))
 }
 
 impl Record for StoredSuppression {

@@ -4,7 +4,7 @@ use super::incidents::Incident;
 use super::users::User;
 use super::{Row, StoreError, Tx, api_tokens, channels, monitors, objectives, to_json_column};
 use crate::params;
-use hyperverge_control_core::ids::{ApiTokenId, IncidentId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, IncidentId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::people::teams::TEAM_LABEL;
 use hyperverge_control_core::subject::SubjectKind;
@@ -67,11 +67,11 @@ pub async fn list_names(
 pub async fn for_actor(
     tx: &mut Tx,
     organisation: OrganisationId,
-    id: UserId,
+    id: ActorId,
 ) -> Result<Vec<String>, StoreError> {
-    match api_tokens::get(tx, organisation, ApiTokenId::from_uuid(id.as_uuid())).await? {
+    match api_tokens::get(tx, organisation, id.as_token()).await? {
         Some(token) => Ok(token.effective_teams()),
-        None => Ok(for_user(tx, organisation, id).await?.all()),
+        None => Ok(for_user(tx, organisation, id.as_user()).await?.all()),
     }
 }
 

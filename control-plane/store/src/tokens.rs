@@ -6,7 +6,7 @@
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Fingerprints;
-use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, RegionId, UserId};
+use hyperverge_control_core::ids::{ActorId, EnrollmentTokenId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 
 /// An enrolment token's metadata, excluding the secret.
@@ -15,7 +15,7 @@ pub struct EnrollmentToken {
     pub id: EnrollmentTokenId,
     pub region: String,
     pub created_at: Timestamp,
-    pub created_by: UserId,
+    pub created_by: ActorId,
     pub expires_at: Timestamp,
     pub used_at: Option<Timestamp>,
     /// The last agent that enrolled with this token.
@@ -36,7 +36,7 @@ pub struct NewToken {
     /// SHA-256 of the secret.
     pub secret_hash: Vec<u8>,
     pub region_id: RegionId,
-    pub created_by: UserId,
+    pub created_by: ActorId,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
     pub max_uses: i64,
@@ -140,8 +140,7 @@ pub async fn get(
     organisation: OrganisationId,
     id: EnrollmentTokenId,
 ) -> Result<Option<EnrollmentToken>, StoreError> {
-    let row = tx.fetch_optional(select!("t.id = $2"), params![organisation, id]).await?;
-    row.as_ref().map(token_from_row).transpose()
+    tx.fetch_optional_as(select!("t.id = $2"), params![organisation, id], token_from_row).await
 }
 
 /// Returns a page of tokens with an ID lower than `before_id`, most recent first.
@@ -152,8 +151,7 @@ pub async fn list_page(
     limit: i64,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.id < $2 ORDER BY t.id DESC LIMIT $3");
-    let rows = tx.fetch_all(SQL, params![organisation, before_id, limit]).await?;
-    rows.iter().map(token_from_row).collect()
+    tx.fetch_as(SQL, params![organisation, before_id, limit], token_from_row).await
 }
 
 /// Returns the tokens that are neither expired nor used up, most recent first.
@@ -163,7 +161,7 @@ pub async fn list_usable(
     now: Timestamp,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.used < t.uses AND t.expires_at > $2 ORDER BY t.id DESC");
-    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(token_from_row).collect()
+    tx.fetch_as(SQL, params![organisation, now], token_from_row).await
 }
 
 /// Expires a token immediately.

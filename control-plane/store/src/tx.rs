@@ -126,6 +126,16 @@ impl Tx {
         Ok(self.fetch_all(sql, params).await?.into_iter().next())
     }
 
+    /// Like [`Self::fetch_optional`], but converts the row.
+    pub async fn fetch_optional_as<T>(
+        &mut self,
+        sql: &'static str,
+        params: Vec<Value>,
+        parse_row: impl FnOnce(&Row) -> Result<T, StoreError> + Send,
+    ) -> Result<Option<T>, StoreError> {
+        self.fetch_optional(sql, params).await?.as_ref().map(parse_row).transpose()
+    }
+
     /// Returns the current database time. Unlike SQL's `now()`, it advances during a transaction.
     pub async fn now(&mut self) -> Result<Timestamp, StoreError> {
         if self.dialect() == Dialect::Sqlite {

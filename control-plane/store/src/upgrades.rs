@@ -12,5 +12,5 @@ pub const CERTIFICATE_WARNINGS: &str = "certificate-warnings";
 /// Returns when the migration for `change` was applied.
 pub async fn applied_at(tx: &mut Tx, change: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT at FROM upgrades WHERE change = $1";
-    tx.fetch_optional(SQL, params![change]).await?.map(|row| row.get("at")).transpose()
+    tx.fetch_optional_as(SQL, params![change], |row| row.get("at")).await
 }

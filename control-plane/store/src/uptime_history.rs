@@ -175,7 +175,7 @@ pub async fn specs_before(
         WHERE r.organisation_id = $1 AND r.monitor_id = n.monitor_id AND r.revision = n.revision");
     let rows = tx.fetch_all(sql, params![organisation, until, ids.to_vec()]).await?;
     let parsed_specs =
-        rows.iter().filter_map(|row| Some((row, specs::redacted_from_row(row).ok()?)));
+        rows.iter().filter_map(|row| Some((row, row.read_or_report(specs::redacted_from_row)?)));
     parsed_specs.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, in_list_sql, params};
-use hyperverge_control_core::ids::{OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
 
@@ -50,8 +50,7 @@ pub async fn get(
 ) -> Result<Option<User>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id, email, role, generation, created_at
         FROM users WHERE organisation_id = $1 AND id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
-    row.map(|row| user_from_row(&row)).transpose()
+    tx.fetch_optional_as(SQL, params![organisation, id], user_from_row).await
 }
 
 /// Returns a user's role, or `None` if the user is suspended or deleted.
@@ -62,10 +61,7 @@ pub async fn active_role(
 ) -> Result<Option<Role>, StoreError> {
     const SQL: &str =
         "SELECT role FROM users WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL";
-    tx.fetch_optional(SQL, params![organisation, id])
-        .await?
-        .map(|row| row.parse("role"))
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation, id], |row| row.parse("role")).await
 }
 
 /// Returns display names for the given user, API token or channel IDs, omitting any that no longer
@@ -73,8 +69,8 @@ pub async fn active_role(
 pub async fn display_names(
     tx: &mut Tx,
     organisation: OrganisationId,
-    ids: Vec<UserId>,
-) -> Result<Vec<(UserId, String)>, StoreError> {
+    ids: Vec<ActorId>,
+) -> Result<Vec<(ActorId, String)>, StoreError> {
     let select_users = in_list_sql!(
         tx,
         "SELECT id, email AS name FROM users WHERE organisation_id = $1 AND id ",

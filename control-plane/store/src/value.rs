@@ -2,10 +2,11 @@
 
 use super::StoreError;
 use hyperverge_control_core::ids::{
-    AgentSessionId, ApiTokenId, AuditEntryId, BootId, ChannelId, ConfirmationId, CorrectionId,
-    DeliveryId, EnrollmentTokenId, GroupId, HeartbeatReportId, Id, IncidentId, MonitorId,
-    ObjectiveId, OrganisationId, ProcessId, RegionId, ReportScheduleId, RouteId, SecretId,
-    SessionId, StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId, UserId,
+    ActorId, AgentSessionId, ApiTokenId, AuditEntryId, BootId, ChannelId, ConfirmationId,
+    CorrectionId, DeliveryId, EnrollmentTokenId, GroupId, HeartbeatReportId, Id, IncidentId,
+    MonitorId, ObjectiveId, OrganisationId, ProcessId, RegionId, ReportScheduleId, RouteId,
+    SecretId, SessionId, StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId,
+    UserId,
 };
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use sqlx::{Postgres, Row as _, Sqlite};
@@ -106,6 +107,8 @@ macro_rules! impl_column {
 impl_column! {
     i64 => i64, identity;
     i32 => i32, identity;
+    i64 => u32, |count| u32::try_from(count).unwrap_or(u32::MAX);
+    i64 => usize, |count| usize::try_from(count).unwrap_or(usize::MAX);
     f64 => f64, identity;
     bool => bool, identity;
     String => String, identity;
@@ -136,10 +139,11 @@ macro_rules! impl_ids {
 }
 
 impl_ids! {
-    AgentSessionId, ApiTokenId, AuditEntryId, BootId, ChannelId, ConfirmationId, CorrectionId,
-    DeliveryId, EnrollmentTokenId, GroupId, HeartbeatReportId, IncidentId, MonitorId, ObjectiveId,
-    OrganisationId, ProcessId, RegionId, ReportScheduleId, RouteId, SecretId, SessionId,
-    StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId, UserId, Uuid,
+    ActorId, AgentSessionId, ApiTokenId, AuditEntryId, BootId, ChannelId, ConfirmationId,
+    CorrectionId, DeliveryId, EnrollmentTokenId, GroupId, HeartbeatReportId, IncidentId, MonitorId,
+    ObjectiveId, OrganisationId, ProcessId, RegionId, ReportScheduleId, RouteId, SecretId,
+    SessionId, StatusPageId, StatusPostId, SubscriberId, SuppressionId, TraceId, TrialId, UserId,
+    Uuid,
 }
 
 /// A row returned by a query.
@@ -172,6 +176,14 @@ impl Row {
         let text: String = self.get(column)?;
         serde_json::from_str(&text)
             .map_err(|error| StoreError::Column { column, source: Box::new(error) })
+    }
+
+    /// Deserialises a nullable text column that contains JSON.
+    pub fn json_optional<T: serde::de::DeserializeOwned>(
+        &self,
+        column: &'static str,
+    ) -> Result<Option<T>, StoreError> {
+        self.get::<Option<String>>(column)?.map(|_| self.json(column)).transpose()
     }
 
     /// Parses a text column using `FromStr`.

@@ -125,11 +125,7 @@ pub async fn list_revocations(
         let until = row.get("until_at")?;
         Ok(Revocation { region_id: row.get("region_id")?, from, until })
     };
-    tx.fetch_all(SQL, params![organisation_id, since, MAX_HISTORY_ROWS])
-        .await?
-        .iter()
-        .map(parse_row)
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id, since, MAX_HISTORY_ROWS], parse_row).await
 }
 
 /// Returns the regions whose agents are all revoked.

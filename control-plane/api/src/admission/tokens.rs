@@ -50,7 +50,7 @@ impl TokenCache {
             Ok(caller) => caller,
             Err(problem) => return problem.into_field_errors().map(|_| None),
         };
-        let id = caller.token_family.map_or(caller.user.as_uuid(), SessionId::as_uuid);
+        let id = caller.token_family.map_or(caller.actor.as_uuid(), SessionId::as_uuid);
         let identity = TokenIdentity { id, organisation: caller.organisation };
 
         let mut cache = lock(&self.0);

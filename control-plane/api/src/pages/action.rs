@@ -44,7 +44,7 @@ pub(super) async fn acknowledge(
     let now = tx.now().await?;
     let name = submitted_name(form);
     let acknowledger =
-        incidents::Acknowledger { id: caller.user, description: &actor, name: name.as_deref() };
+        incidents::Acknowledger { id: caller.actor, description: &actor, name: name.as_deref() };
     let members = incidents::AlertMembers::new(*linked_incident_id, open_incidents);
     incidents::acknowledge_as(&mut tx, caller.organisation, members, acknowledger, now).await?;
 
@@ -81,7 +81,7 @@ pub(super) async fn silence(
         ends_at: now.saturating_add(i64::from(hours) * HOUR),
     };
     let id = suppression.id;
-    let created_by = caller.user;
+    let created_by = caller.actor;
     let row = StoredSuppression {
         suppression,
         recurrence: None,

@@ -11,7 +11,7 @@ use crate::{Api, Problem};
 use axum::extract::{Form, Path, State};
 use axum::response::Response;
 use axum::{Router, routing::get};
-use hyperverge_control_core::ids::{IncidentId, UserId};
+use hyperverge_control_core::ids::{ActorId, IncidentId};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::{
@@ -174,7 +174,7 @@ async fn resolve_link(
     let role = Role::Editor;
     let caller = Caller {
         organisation,
-        user: UserId::from_uuid(ticket.channel.as_uuid()),
+        actor: ActorId::from_uuid(ticket.channel.as_uuid()),
         role,
         is_team_editor: false,
         token_family: None,

@@ -4,7 +4,9 @@
 //! when [`load`] locks a row, and again for the row that [`save`] stores. The only exception is that
 //! `apply` creates and prunes monitors in batches, which it authorises itself.
 
-use super::{Access, Context, Identity, Input, IssuedSecret, Kind, Resource, Stored, Writable};
+use super::{
+    Access, Context, Identity, Input, IssuedSecret, Kind, Loadable, Resource, Stored, Writable,
+};
 use crate::Problem;
 use crate::teams::{self, Owned};
 use hyperverge_control_core::audit::Diff;
@@ -37,7 +39,7 @@ pub(crate) struct Saved<R> {
     pub former_team: Option<String>,
 }
 
-pub(crate) async fn load<R: Resource>(
+pub(crate) async fn load<R: Loadable>(
     ctx: &mut Context<'_>,
     id: Uuid,
     access: Access<'_>,
@@ -52,7 +54,7 @@ pub(crate) async fn load<R: Resource>(
 }
 
 /// Like [`load`], but fails with HTTP 404 if the resource doesn't exist.
-pub(crate) async fn require<R: Resource>(
+pub(crate) async fn require<R: Loadable>(
     ctx: &mut Context<'_>,
     id: Uuid,
     access: Access<'_>,

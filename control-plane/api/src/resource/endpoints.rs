@@ -1,7 +1,7 @@
 //! Registers the shared handlers for a resource, together with their OpenAPI operations.
 
 use super::handlers::{self, PatchQuery};
-use super::{ApiFuture, Kind, Listed, NoFilter, Resource, ResourceRequest, Schemas, Writable};
+use super::{ApiFuture, Kind, Listed, Loadable, NoFilter, ResourceRequest, Schemas, Writable};
 use crate::page::{Page, PageQuery};
 use crate::precondition::IfMatch;
 use crate::{Api, Problem};
@@ -62,7 +62,7 @@ struct Endpoint<'a> {
     response: String,
 }
 
-impl<R: Resource> Endpoints<R> {
+impl<R: Loadable> Endpoints<R> {
     pub(crate) fn new() -> Self {
         Self { router: OpenApiRouter::default(), resource: PhantomData }
     }

@@ -2,7 +2,7 @@
 
 use super::request::ParsedBody;
 use super::{
-    Access, Context, Input, IssuedSecret, ListFilter, Listed, Loaded, Resource, ResourceRequest,
+    Access, Context, Input, IssuedSecret, ListFilter, Listed, Loadable, Loaded, ResourceRequest,
     Writable, apply_patch, changes,
 };
 use crate::input::{JsonBody, Params};
@@ -74,7 +74,7 @@ pub(super) async fn list<R: Listed>(
     }
 }
 
-pub(super) async fn get<R: Resource>(
+pub(super) async fn get<R: Loadable>(
     request: ResourceRequest,
     _: Request,
 ) -> Result<Response, Problem> {
@@ -138,7 +138,7 @@ pub(super) async fn write<R: Writable>(
     Ok(response)
 }
 
-pub(super) async fn delete<R: Resource>(
+pub(super) async fn delete<R: Loadable>(
     request: ResourceRequest,
     _: Request,
 ) -> Result<Response, Problem> {
@@ -152,7 +152,7 @@ pub(super) async fn delete<R: Resource>(
 }
 
 /// Locks the resource in the path, and checks `If-Match`.
-async fn lock<R: Resource>(
+async fn lock<R: Loadable>(
     ctx: &mut Context<'_>,
     request: &ResourceRequest,
     new_name: Option<&str>,

@@ -28,7 +28,7 @@ use hyperverge_control_core::audit::Auditable;
 use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_control_store::{self as store, StoreError, Tx};
 use hyperverge_protocol::json::Draft;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -40,9 +40,8 @@ use uuid::Uuid;
 pub(crate) trait ApiFuture<T>: Future<Output = Result<T, Problem>> + Send {}
 impl<T, F: Future<Output = Result<T, Problem>> + Send> ApiFuture<T> for F {}
 
-/// A resource that can be read and deleted by ID. Implemented by its response type.
+/// A resource of the REST API. Implemented by its response type.
 pub(crate) trait Resource: Serialize + ToSchema + Send + Sync + Sized + 'static {
-    type Id: Id;
     type Row: Owned + Clone + Send + Sync;
 
     const KIND: &'static Kind;
@@ -55,12 +54,6 @@ pub(crate) trait Resource: Serialize + ToSchema + Send + Sync + Sized + 'static 
         true
     }
 
-    fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> impl ApiFuture<Option<Self::Row>>;
-
     /// Converts rows to responses, preserving their order.
     fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> impl ApiFuture<Vec<Self>>;
 
@@ -68,8 +61,19 @@ pub(crate) trait Resource: Serialize + ToSchema + Send + Sync + Sized + 'static 
     fn delete(ctx: &mut Context<'_>, row: Self::Row) -> impl ApiFuture<bool>;
 }
 
-/// A resource with a paginated list.
-pub(crate) trait Listed: Resource {
+/// A resource that can be looked up by ID. Every [`table::TableResource`] implements this.
+pub(crate) trait Loadable: Resource {
+    type Id: Id;
+
+    fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> impl ApiFuture<Option<Self::Row>>;
+}
+
+/// A resource with a paginated list. Every [`table::TableResource`] implements this.
+pub(crate) trait Listed: Loadable {
     type Filter: ListFilter;
 
     fn load_page(
@@ -79,7 +83,7 @@ pub(crate) trait Listed: Resource {
 }
 
 /// A resource that can be created, and usually also updated.
-pub(crate) trait Writable: Resource + Auditable {
+pub(crate) trait Writable: Loadable + Auditable {
     /// The body of a `POST` or `PUT` request.
     type Request: DeserializeOwned + ToSchema + Send;
     /// The result of [`Self::prepare`].
@@ -187,6 +191,11 @@ pub(crate) struct IssuedSecret {
 
 /// The query parameters of a list, other than those for pagination.
 pub(crate) trait ListFilter: DeserializeOwned + IntoParams + Send + Sync {
+    /// The extra parameters of [`store::Table::list`], for a [`table::TableResource`].
+    fn table_params(&self, _now: Timestamp) -> Vec<store::Value> {
+        Vec::new()
+    }
+
     /// The source to filter by, unless [`Listed::load_page`] does that itself.
     fn source(&self) -> Option<&str> {
         None

@@ -1,16 +1,22 @@
 //! Storage for resources that are one row of a [`Table`].
 
 use super::changes::audit_write;
-use super::{Access, ApiFuture, Context, Kind, Loaded, Stored, Writable};
+use super::{
+    Access, ApiFuture, Context, Kind, ListFilter, Listed, Loadable, Loaded, Resource, Stored,
+    Writable,
+};
 use crate::Problem;
-use crate::page::{PageQuery, Paged};
+use crate::page::{ListQuery, Paged};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{Record, StoreError, Table, Value, sources};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
-pub(crate) trait TableResource: Writable<Row: Record> {
+pub(crate) trait TableResource: Resource<Row: Record> {
+    /// The query parameters of the resource's list.
+    type Filter: ListFilter;
+
     const TABLE: &'static Table<Self::Row>;
     /// The maximum number per organisation.
     const LIMIT: i64;
@@ -37,6 +43,37 @@ pub(crate) trait TableResource: Writable<Row: Record> {
     }
 }
 
+impl<R: TableResource> Loadable for R {
+    type Id = <R::Row as Record>::Id;
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        Ok(match access {
+            Access::Read => R::TABLE.get(ctx.tx, ctx.organisation, id).await?,
+            Access::Write { .. } => R::TABLE.lock(ctx.tx, ctx.organisation, id).await?,
+        })
+    }
+}
+
+impl<R: TableResource> Listed for R {
+    type Filter = <R as TableResource>::Filter;
+
+    async fn load_page(
+        ctx: &mut Context<'_>,
+        query: &ListQuery<<R as TableResource>::Filter>,
+    ) -> Result<Paged<Self::Row>, Problem> {
+        let page = &query.page;
+        let limit = page.fetch_limit()?;
+        let filter = query.filter.table_params(ctx.now);
+        let rows =
+            R::TABLE.list(ctx.tx, ctx.organisation, page.cursor_id()?, limit, filter).await?;
+        Paged::new(rows, page, |row| row.id().to_string())
+    }
+}
+
 /// Validates a row, and inserts it or stores it as the next revision of `old_row`.
 pub(crate) async fn store<R: TableResource>(
     ctx: &mut Context<'_>,
@@ -53,7 +90,7 @@ pub(crate) async fn store<R: TableResource>(
 
 /// Stores and audits a new revision of a locked row without validating it, for example to follow
 /// the rename of a resource that it references.
-pub(crate) async fn save_revision<R: TableResource>(
+pub(crate) async fn save_revision<R: TableResource + Writable>(
     ctx: &mut Context<'_>,
     old_row: R::Row,
     row: R::Row,
@@ -82,30 +119,6 @@ async fn write<R: TableResource>(
 }
 
 impl Context<'_> {
-    pub(crate) async fn load_row<R: Record>(
-        &mut self,
-        table: &Table<R>,
-        id: R::Id,
-        access: Access<'_>,
-    ) -> Result<Option<R>, Problem> {
-        Ok(match access {
-            Access::Read => table.get(self.tx, self.organisation, id).await?,
-            Access::Write { .. } => table.lock(self.tx, self.organisation, id).await?,
-        })
-    }
-
-    /// Loads one page. `filter` contains the extra parameters of [`Table::list`].
-    pub(crate) async fn load_rows<R: Record>(
-        &mut self,
-        table: &Table<R>,
-        page: &PageQuery,
-        filter: Vec<Value>,
-    ) -> Result<Paged<R>, Problem> {
-        let limit = page.fetch_limit()?;
-        let rows = table.list(self.tx, self.organisation, page.cursor_id()?, limit, filter).await?;
-        Paged::new(rows, page, |row| row.id().to_string())
-    }
-
     /// Returns the source that manages each row, keyed by row ID.
     pub(crate) async fn load_sources<R: Record>(
         &mut self,

@@ -35,7 +35,7 @@ pub(crate) async fn load_permissions(
     if !caller.is_team_editor {
         return Ok(Permissions::Unrestricted);
     }
-    teams::for_actor(tx, caller.organisation, caller.user).await.map(Permissions::Teams)
+    teams::for_actor(tx, caller.organisation, caller.actor).await.map(Permissions::Teams)
 }
 
 /// Fails with HTTP 403 if the caller is a team editor and the resource isn't their team's.

@@ -2,15 +2,13 @@
 //! outage manually.
 
 use crate::limits::{MAX_CORRECTION_REASON_CHARS, MAX_UPTIME_DAYS};
-use crate::page::{ListQuery, Paged};
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Input, Kind, Listed, NoFilter, Resource, Stored, Writable,
+    Context, Endpoints, Identity, Input, Kind, NoFilter, Resource, Stored, Writable,
 };
 use crate::v1::definitions::validate_monitor_names;
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types::{Correction, NewCorrection};
-use hyperverge_control_core::ids::CorrectionId;
 use hyperverge_control_core::notification::suppression::validate_single_line;
 use hyperverge_control_core::selection::Selection;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -56,7 +54,6 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for Correction {
-    type Id = CorrectionId;
     type Row = StoredCorrection;
 
     const KIND: &'static Kind = &KIND;
@@ -67,14 +64,6 @@ impl Resource for Correction {
 
     fn has_live_state(&self) -> bool {
         false
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -92,17 +81,6 @@ impl Resource for Correction {
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         manual_corrections::delete(ctx.tx, ctx.organisation, row.correction.id).await?;
         Ok(true)
-    }
-}
-
-impl Listed for Correction {
-    type Filter = NoFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
     }
 }
 
@@ -150,7 +128,7 @@ impl Writable for Correction {
         };
         manual_corrections::attach(ctx.tx, ctx.organisation, &correction, &ids).await?;
         let monitor_count = ids.len() as i64;
-        let created_by = ctx.caller.user;
+        let created_by = ctx.caller.actor;
         let created_at = ctx.now;
         let value = StoredCorrection {
             correction,
@@ -165,6 +143,8 @@ impl Writable for Correction {
 }
 
 impl TableResource for Correction {
+    type Filter = NoFilter;
+
     const TABLE: &'static Table<Self::Row> = &CORRECTIONS;
     const LIMIT: i64 = limits::MAX_CORRECTIONS;
 

@@ -3,7 +3,7 @@
 
 use crate::Problem;
 use crate::resource::table::{self, TableResource};
-use crate::resource::{Context, Stored};
+use crate::resource::{Context, Stored, Writable};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::name_changes::replace_name;
@@ -71,7 +71,7 @@ pub(super) async fn validate_added_monitors(
 }
 
 /// Updates all SLOs or report schedules that reference a renamed monitor.
-pub(super) async fn propagate_rename<S: Spec, V: TableResource<Row = Definition<S>>>(
+pub(super) async fn propagate_rename<S: Spec, V: TableResource<Row = Definition<S>> + Writable>(
     ctx: &mut Context<'_>,
     (old_name, new_name): (&str, &str),
 ) -> Result<(), Problem> {

@@ -2,15 +2,13 @@
 //! background task.
 
 use super::definitions;
-use crate::page::{ListQuery, Paged};
 use crate::resource::table::TableResource;
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Input, Kind, Listed, PatchStyle, Resource, Schemas,
-    SourceFilter, Stored, Writable,
+    Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Schemas, SourceFilter, Stored,
+    Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types::Objective;
-use hyperverge_control_core::ids::ObjectiveId;
 use hyperverge_control_core::objective::ObjectiveSpec;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store as store;
@@ -54,21 +52,12 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for Objective {
-    type Id = ObjectiveId;
     type Row = StoredObjective;
 
     const KIND: &'static Kind = &KIND;
 
     fn identity(&self) -> Identity<'_> {
         Identity { id: self.id, name: &self.name, revision: self.revision }
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -102,17 +91,6 @@ impl Resource for Objective {
     }
 }
 
-impl Listed for Objective {
-    type Filter = SourceFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
-    }
-}
-
 impl Writable for Objective {
     type Request = ObjectiveSpec;
     type Prepared = ();
@@ -127,6 +105,8 @@ impl Writable for Objective {
 }
 
 impl TableResource for Objective {
+    type Filter = SourceFilter;
+
     const TABLE: &'static Table<Self::Row> = ObjectiveSpec::TABLE;
     const LIMIT: i64 = limits::MAX_OBJECTIVES;
 

@@ -4,8 +4,8 @@ use super::monitors::{NameListField, rename_in_monitors};
 use super::status_pages::propagate_region_rename;
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Input, Kind, Listed, NoFilter, PatchStyle, Resource,
-    Schemas, Stored, Writable,
+    Access, Context, Endpoints, Identity, Input, Kind, Listed, Loadable, NoFilter, PatchStyle,
+    Resource, Schemas, Stored, Writable,
 };
 use crate::{Api, Problem, limits, teams};
 use hyperverge_api_types::{self as types, inputs};
@@ -72,25 +72,12 @@ pub(crate) struct NewRegion {
 }
 
 impl Resource for types::Region {
-    type Id = RegionId;
     type Row = Region;
 
     const KIND: &'static Kind = &KIND;
 
     fn identity(&self) -> Identity<'_> {
         Identity { id: self.id, name: &self.name, revision: self.revision }
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        let region = match access {
-            Access::Read => regions::get(ctx.tx, ctx.organisation, id).await?,
-            Access::Write { .. } => regions::lock(ctx.tx, ctx.organisation, id).await?,
-        };
-        Ok(region.filter(|region| region.retired_at.is_none()))
     }
 
     async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -127,6 +114,22 @@ impl Resource for types::Region {
 
         regions::set_retired(ctx.tx, ctx.organisation, row.id, Some(ctx.now)).await?;
         Ok(true)
+    }
+}
+
+impl Loadable for types::Region {
+    type Id = RegionId;
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        let region = match access {
+            Access::Read => regions::get(ctx.tx, ctx.organisation, id).await?,
+            Access::Write { .. } => regions::lock(ctx.tx, ctx.organisation, id).await?,
+        };
+        Ok(region.filter(|region| region.retired_at.is_none()))
     }
 }
 

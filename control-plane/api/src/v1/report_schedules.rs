@@ -4,11 +4,10 @@ use super::definitions;
 use crate::caller::TeamEditor;
 use crate::idempotency::PostRequest;
 use crate::input::Id;
-use crate::page::{ListQuery, Paged};
 use crate::resource::table::TableResource;
 use crate::resource::{
-    self, Access, Context, Endpoints, Identity, Input, Kind, Listed, Loaded, PatchStyle, Resource,
-    Schemas, SourceFilter, Stored, Writable,
+    self, Access, Context, Endpoints, Identity, Input, Kind, Loaded, PatchStyle, Resource, Schemas,
+    SourceFilter, Stored, Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use axum::extract::State;
@@ -89,21 +88,12 @@ async fn send(
 }
 
 impl Resource for ReportSchedule {
-    type Id = ReportScheduleId;
     type Row = StoredSchedule;
 
     const KIND: &'static Kind = &KIND;
 
     fn identity(&self) -> Identity<'_> {
         Identity { id: self.id, name: &self.name, revision: self.revision }
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -143,17 +133,6 @@ impl Resource for ReportSchedule {
     }
 }
 
-impl Listed for ReportSchedule {
-    type Filter = SourceFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
-    }
-}
-
 impl Writable for ReportSchedule {
     type Request = ScheduleSpec;
     type Prepared = ();
@@ -168,6 +147,8 @@ impl Writable for ReportSchedule {
 }
 
 impl TableResource for ReportSchedule {
+    type Filter = SourceFilter;
+
     const TABLE: &'static Table<Self::Row> = ScheduleSpec::TABLE;
     const LIMIT: i64 = limits::MAX_REPORT_SCHEDULES;
 

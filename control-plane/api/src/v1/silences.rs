@@ -1,10 +1,8 @@
 //! Endpoints for silences, which suppress notifications about a known problem.
 
 use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
-use crate::page::{ListQuery, Paged};
-use crate::resource::table::TableResource;
 use crate::resource::{
-    Context, Endpoints, Input, Kind, ListFilter, Listed, PatchStyle, Schemas, Stored, Writable,
+    Context, Endpoints, Input, Kind, ListFilter, PatchStyle, Schemas, Stored, Writable,
 };
 use crate::{Api, Problem, teams};
 use hyperverge_api_types as types;
@@ -12,7 +10,8 @@ use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::people::teams::TEAM_LABEL;
-use hyperverge_control_store::{incidents, monitors, params};
+use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store::{Value, incidents, monitors, params};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
@@ -55,6 +54,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl SuppressionView for types::Silence {
+    type Filter = SilenceFilter;
+
     const RESOURCE_KIND: &'static Kind = &KIND;
     const SUPPRESSION_KIND: SuppressionKind = SuppressionKind::Silence;
 
@@ -85,20 +86,12 @@ pub(crate) struct SilenceFilter {
 }
 
 impl ListFilter for SilenceFilter {
+    fn table_params(&self, now: Timestamp) -> Vec<Value> {
+        params![self.active, now]
+    }
+
     fn team(&self) -> Option<&str> {
         self.team.as_deref()
-    }
-}
-
-impl Listed for types::Silence {
-    type Filter = SilenceFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        let filter = params![query.filter.active, ctx.now];
-        ctx.load_rows(Self::TABLE, &query.page, filter).await
     }
 }
 

@@ -111,7 +111,7 @@ async fn send_test(
     let unsaved = settings.map(|change| resolve(&api, change, saved.as_ref())).transpose()?;
     let smtp = unsaved.or(saved);
 
-    let user = users::get(&mut tx, caller.organisation, caller.user).await?;
+    let user = users::get(&mut tx, caller.organisation, caller.actor.as_user()).await?;
     let recipient = to
         .or(user.map(|user| user.email))
         .ok_or_else(|| Problem::invalid_field("to", "is required when you use an API token"))?;

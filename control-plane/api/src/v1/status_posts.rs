@@ -3,12 +3,11 @@
 use crate::caller::TeamEditor;
 use crate::idempotency::PostRequest;
 use crate::input::{Id, JsonBody};
-use crate::page::{ListQuery, Paged};
 use crate::precondition::IfMatch;
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, PatchStyle,
-    Resource, Schemas, Stored, Writable,
+    self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, PatchStyle, Resource,
+    Schemas, Stored, Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use axum::extract::State;
@@ -21,7 +20,7 @@ use hyperverge_control_core::status_page::{Post, StatusPage, Update};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, STATUS_POSTS, StoredPost};
 use hyperverge_control_store::{
-    StoreError, Table, incidents, monitors, params, status_subscribers,
+    StoreError, Table, Value, incidents, monitors, params, status_subscribers,
 };
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
@@ -77,7 +76,11 @@ pub(crate) struct PostFilter {
     incident_id: Option<Uuid>,
 }
 
-impl ListFilter for PostFilter {}
+impl ListFilter for PostFilter {
+    fn table_params(&self, _: Timestamp) -> Vec<Value> {
+        params![self.incident_id]
+    }
+}
 
 /// Returns the default start time and affected components for a post, based on its incident if
 /// it has one.
@@ -156,7 +159,6 @@ async fn notify_subscribers(
 }
 
 impl Resource for types::StatusPost {
-    type Id = StatusPostId;
     type Row = StoredPost;
 
     const KIND: &'static Kind = &KIND;
@@ -167,14 +169,6 @@ impl Resource for types::StatusPost {
 
     fn has_live_state(&self) -> bool {
         false
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -212,17 +206,6 @@ impl Resource for types::StatusPost {
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         status_pages::delete_post(ctx.tx, ctx.organisation, row.post.id).await?;
         Ok(true)
-    }
-}
-
-impl Listed for types::StatusPost {
-    type Filter = PostFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, params![query.filter.incident_id]).await
     }
 }
 
@@ -284,6 +267,8 @@ impl Writable for types::StatusPost {
 }
 
 impl TableResource for types::StatusPost {
+    type Filter = PostFilter;
+
     const TABLE: &'static Table<Self::Row> = &STATUS_POSTS;
     const LIMIT: i64 = limits::MAX_STATUS_POSTS;
 

@@ -2,11 +2,11 @@
 //! comment or a window's name.
 
 use crate::resource::table::{self, TableResource};
-use crate::resource::{self, Access, Context, Identity, Kind, Resource, Stored, Writable};
+use crate::resource::{self, Context, Identity, Kind, ListFilter, Resource, Stored, Writable};
 use crate::{Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
 use hyperverge_api_types::SuppressionState;
-use hyperverge_control_core::ids::{IncidentId, SuppressionId};
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
@@ -72,6 +72,8 @@ pub(crate) struct KindSpecificFields {
 pub(crate) trait SuppressionView:
     Serialize + utoipa::ToSchema + Send + Sync + 'static
 {
+    type Filter: ListFilter;
+
     const RESOURCE_KIND: &'static Kind;
     const SUPPRESSION_KIND: SuppressionKind;
 
@@ -88,7 +90,6 @@ const fn table_for(kind: SuppressionKind) -> &'static Table<StoredSuppression> {
 }
 
 impl<V: SuppressionView> Resource for V {
-    type Id = SuppressionId;
     type Row = StoredSuppression;
 
     const KIND: &'static Kind = V::RESOURCE_KIND;
@@ -96,14 +97,6 @@ impl<V: SuppressionView> Resource for V {
     fn identity(&self) -> Identity<'_> {
         let types::Suppression { id, revision, .. } = *self.common_fields();
         Identity { id, name: self.text(), revision }
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(table_for(V::SUPPRESSION_KIND), id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -167,7 +160,9 @@ impl<V: SuppressionView> Resource for V {
     }
 }
 
-impl<V: SuppressionView + Writable<Row = StoredSuppression>> TableResource for V {
+impl<V: SuppressionView> TableResource for V {
+    type Filter = <V as SuppressionView>::Filter;
+
     const TABLE: &'static Table<Self::Row> = table_for(V::SUPPRESSION_KIND);
     const LIMIT: i64 = match V::SUPPRESSION_KIND {
         SuppressionKind::Silence => limits::MAX_SILENCES,
@@ -272,7 +267,7 @@ pub(super) async fn new_row(
         starts_at: period.start,
         ends_at: period.end,
     };
-    let created_by = caller.user;
+    let created_by = caller.actor;
     Ok(StoredSuppression {
         suppression,
         recurrence,

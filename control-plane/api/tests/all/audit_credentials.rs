@@ -134,3 +134,27 @@ async fn replaced_monitor_credential_is_audited_without_its_value() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn replaced_channel_secret_is_audited_alongside_other_changes() {
+    on_both_databases(async |store| {
+        let owner = EditorClient::new(store).await;
+        let channel = |host: &str, token: &str| {
+            let url = format!("https://{host}.example.com/hooks/pl4nted-{token}");
+            json!({ "name": "chat", "kind": "mattermost", "config": { "url": url } })
+        };
+        let created_channel = create(&owner, "channels", channel("a", "1")).await;
+        let path = format!("/api/v1/channels/{}", created_channel["id"].as_str().unwrap());
+
+        for (body, expected) in [
+            (channel("a", "2"), &["config"][..]),
+            (channel("b", "3"), &["config", "config.url"]),
+            (channel("c", "3"), &["config.url"]),
+        ] {
+            owner.app.request(Method::PUT, &path, &owner.token, body).await.assert_status(200);
+            assert_eq!(latest_audit_fields(&owner).await, expected);
+        }
+        assert_not_stored(&owner, "pl4nted").await;
+    })
+    .await;
+}

@@ -2,14 +2,13 @@
 
 use super::Role;
 use crate::client_address::Network;
-use crate::ids::{OrganisationId, SessionId, UserId};
+use crate::ids::{ActorId, OrganisationId, SessionId};
 
 /// An authenticated caller, as currently recorded in the database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Caller {
     pub organisation: OrganisationId,
-    /// ID of the user or API token.
-    pub user: UserId,
+    pub actor: ActorId,
     pub role: Role,
     /// Whether the caller is a viewer who belongs to a [team](super::teams).
     pub is_team_editor: bool,

@@ -12,6 +12,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
+use hyperverge_control_store::damage;
 use hyperverge_protocol::wire::WebhookKeys;
 use rand::{CryptoRng, RngExt};
 use serde::{Deserialize, Serialize};
@@ -43,7 +44,10 @@ impl SigningKeys {
         {
             let context = previous_keys_context(channel.organisation_id, channel.id);
             let json = keys.decrypt(context.as_bytes(), ciphertext)?;
-            key_sets.extend(serde_json::from_slice::<KeySet>(&json).ok());
+            match serde_json::from_slice(&json) {
+                Ok(key_set) => key_sets.push(key_set),
+                Err(_) => damage::report("sealed_previous", Some(channel.id.as_uuid()), "invalid"),
+            }
         }
 
         let signers = key_sets.iter().filter_map(|key_set| key_set.signer.as_ref());

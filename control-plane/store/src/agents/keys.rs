@@ -1,8 +1,7 @@
 //! Stores each agent's own key and the control plane keys that the agent trusts.
 
 use super::{Agent, agent_from_row};
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_base::keys::Fingerprints;
 use std::collections::BTreeMap;
 
@@ -11,7 +10,7 @@ pub async fn find_by_key(tx: &mut Tx, key_id: &str) -> Result<Option<Agent>, Sto
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.id = $1 OR a.key_id = $1 OR a.next_key_id = $1 ORDER BY a.enrolled_at LIMIT 1";
-    tx.fetch_optional(SQL, params![key_id]).await?.as_ref().map(agent_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![key_id], agent_from_row).await
 }
 
 /// Stores the key that the agent will use next.
@@ -39,8 +38,7 @@ pub async fn rotated_keys(
 ) -> Result<Vec<(String, String)>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT id, key_id FROM agents WHERE id ", texts "$1",
         " AND key_id IS NOT NULL");
-    let rows = tx.fetch_all(sql, params![ids]).await?;
-    rows.iter().map(|row| Ok((row.get("id")?, row.get("key_id")?))).collect()
+    tx.fetch_as(sql, params![ids], |row| Ok((row.get("id")?, row.get("key_id")?))).await
 }
 
 /// Records which control plane keys the agent trusts.
@@ -72,5 +70,5 @@ pub async fn list_all_enrolled(tx: &mut Tx) -> Result<Vec<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.state = 'enrolled' ORDER BY r.name, a.host_name, a.id";
-    tx.fetch_all(SQL, params![]).await?.iter().map(agent_from_row).collect()
+    tx.fetch_as(SQL, params![], agent_from_row).await
 }

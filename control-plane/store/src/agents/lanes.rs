@@ -1,8 +1,7 @@
 //! Tracks which result batches are stored and which batch number is expected next. Each agent has
 //! two upload queues, live and backlog, which are numbered separately.
 
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 
@@ -38,10 +37,10 @@ pub async fn lane_cursors(
 ) -> Result<Vec<LaneCursor>, StoreError> {
     const SQL: &str = "SELECT lane, next_number FROM agent_lanes
         WHERE organisation_id = $1 AND agent_id = $2 ORDER BY lane";
-    let rows = tx.fetch_all(SQL, params![organisation_id, agent_id]).await?;
-    rows.iter()
-        .map(|row| Ok(LaneCursor { lane: row.get("lane")?, next_number: row.get("next_number")? }))
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id, agent_id], |row| {
+        Ok(LaneCursor { lane: row.get("lane")?, next_number: row.get("next_number")? })
+    })
+    .await
 }
 
 /// Advances the next expected batch number of an agent's upload queue to `number`. The number never
@@ -69,11 +68,10 @@ pub async fn find_batch(
 ) -> Result<Option<Batch>, StoreError> {
     const SQL: &str = "SELECT * FROM agent_batches
         WHERE organisation_id = $1 AND agent_id = $2 AND lane = $3 AND number = $4";
-    let row = tx.fetch_optional(SQL, params![organisation_id, agent_id, lane, number]).await?;
-    row.map(|row| {
+    tx.fetch_optional_as(SQL, params![organisation_id, agent_id, lane, number], |row| {
         Ok(from_row!(row => Batch {
             get: lane, number, payload_hash, stored, duplicates, refused, complete_through;
         }))
     })
-    .transpose()
+    .await
 }

@@ -154,7 +154,7 @@ pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.id = $1";
-    tx.fetch_optional(SQL, params![id]).await?.as_ref().map(agent_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![id], agent_from_row).await
 }
 
 /// Returns a page of an organisation's agents, sorted by ID and starting after `after_id`.
@@ -175,7 +175,7 @@ pub async fn list(
     let region = filter.region.as_deref().unwrap_or("");
     let values =
         params![organisation_id, after_id.unwrap_or(""), limit, any_region, region, states];
-    tx.fetch_all(sql, values).await?.iter().map(agent_from_row).collect()
+    tx.fetch_as(sql, values, agent_from_row).await
 }
 
 /// Sets an agent's state, returning `true` if it changed. A revoked agent can't be reinstated.
@@ -208,8 +208,7 @@ pub async fn find_quarantined_or_revoked(
 ) -> Result<Vec<(String, AgentState)>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT id, state FROM agents WHERE id ", texts "$1",
         " AND state <> 'enrolled' ORDER BY id");
-    let rows = tx.fetch_all(sql, params![ids]).await?;
-    rows.iter().map(|row| Ok((row.get("id")?, row.parse("state")?))).collect()
+    tx.fetch_as(sql, params![ids], |row| Ok((row.get("id")?, row.parse("state")?))).await
 }
 
 fn agent_from_row(row: &Row) -> Result<Agent, StoreError> {

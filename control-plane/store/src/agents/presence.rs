@@ -5,8 +5,7 @@
 
 use super::AgentState;
 use crate::limits::{AGENT_RECONNECT_WARMUP, AGENT_WARMUP};
-use crate::{StoreError, Tx, to_json_column};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params, to_json_column};
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 use hyperverge_control_core::shared_key::RecentProcesses;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -121,14 +120,12 @@ pub async fn list_heartbeats(
 ) -> Result<Vec<Heartbeat>, StoreError> {
     const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral
         FROM agents WHERE organisation_id = $1 AND state = $2 ORDER BY id";
-    let rows = tx.fetch_all(SQL, params![organisation_id, state.as_str()]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => Heartbeat {
-                get: id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral;
-            }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id, state.as_str()], |row| {
+        Ok(from_row!(row => Heartbeat {
+            get: id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral;
+        }))
+    })
+    .await
 }
 
 /// Marks the given agents as faulty, so that their results are ignored from `now`.
@@ -172,13 +169,11 @@ pub async fn list_trust_states(
 ) -> Result<Vec<AgentTrust>, StoreError> {
     const SQL: &str = "SELECT id, host_name, region_id, discredited_at FROM agents
         WHERE organisation_id = $1 AND state = 'enrolled' ORDER BY id";
-    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => AgentTrust {
-                get: id, host_name, region_id;
-                .. distrusted_at: row.get("discredited_at")?,
-            }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id], |row| {
+        Ok(from_row!(row => AgentTrust {
+            get: id, host_name, region_id;
+            .. distrusted_at: row.get("discredited_at")?,
+        }))
+    })
+    .await
 }

@@ -1,8 +1,7 @@
 //! Loads an organisation's regions and agents for the planner.
 
 use crate::agents::AgentState;
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_core::assignment::{Agent, CurrentAssignment, Health, Region};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -107,8 +106,13 @@ pub async fn list_active_regions(
         FROM regions WHERE organisation_id = $1
             AND first_agent_at IS NOT NULL AND retired_at IS NULL
         ORDER BY name";
-    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
-    rows.iter().map(|row| Ok(from_row!(row => Region { get: id, name; .. is_private: row.get::<i64>("is_private")? == 1 }))).collect()
+    tx.fetch_as(SQL, params![organisation_id], |row| {
+        Ok(from_row!(row => Region {
+            get: id, name;
+            .. is_private: row.get::<i64>("is_private")? == 1
+        }))
+    })
+    .await
 }
 
 /// Returns the number of monitors currently assigned to the agent.

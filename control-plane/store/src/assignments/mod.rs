@@ -110,11 +110,7 @@ pub async fn list_current(
     let sql = crate::in_list_sql!(tx, "SELECT * FROM assignments
         WHERE organisation_id = $1 AND ended_at IS NULL AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id, region_id");
-    tx.fetch_all(sql, params![organisation_id, monitor_ids])
-        .await?
-        .iter()
-        .map(assignment_from_row)
-        .collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], assignment_from_row).await
 }
 
 /// Returns the previous assignment of each monitor and region that currently has no agent. The next
@@ -134,11 +130,7 @@ pub async fn list_latest_ended(
                 AND b.region_id = a.region_id AND (b.ended_at IS NULL OR b.revision > a.revision
                     OR (b.revision = a.revision AND b.first_slot > a.first_slot)))
             AND a.monitor_id ", uuids "$2", " ORDER BY a.monitor_id, a.region_id, a.last_slot");
-    tx.fetch_all(sql, params![organisation_id, monitor_ids])
-        .await?
-        .iter()
-        .map(assignment_from_row)
-        .collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], assignment_from_row).await
 }
 
 fn assignment_from_row(row: &Row) -> Result<Assignment, StoreError> {

@@ -1,7 +1,6 @@
 //! Loads monitors for planning and for building agents' assignment sets.
 
-use crate::{StoreError, Tx, specs};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params, specs};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -55,14 +54,12 @@ pub async fn load_monitors(
         FROM monitors m JOIN monitor_revisions r ON r.organisation_id = m.organisation_id
             AND r.monitor_id = m.id AND r.revision = m.revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.id");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => PlannedMonitor {
-                get: id, revision, check_revision, enabled, open_spec, sealed_spec;
-            }))
-        })
-        .collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
+        Ok(from_row!(row => PlannedMonitor {
+            get: id, revision, check_revision, enabled, open_spec, sealed_spec;
+        }))
+    })
+    .await
 }
 
 /// Returns up to `limit` monitor IDs greater than `after_id`, including deleted monitors that are
@@ -79,8 +76,7 @@ pub async fn list_monitor_ids(
             WHERE organisation_id = $1 AND monitor_id > $2 AND ended_at IS NULL
             ORDER BY monitor_id LIMIT $3) AS assigned
         ORDER BY 1 LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, after_id, limit]).await?;
-    rows.iter().map(|row| row.get("id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, after_id, limit], |row| row.get("id")).await
 }
 
 /// Returns the agent's assigned monitors within an ID range, ordered by ID.
@@ -102,27 +98,22 @@ pub async fn load_assigned_monitors(
         ORDER BY a.monitor_id";
 
     let values = params![organisation_id, agent_id, id_range.start, id_range.end];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter()
-        .map(|row| {
-            let monitor_id: MonitorId = row.get("monitor_id")?;
-            let redacted_spec: String = row.get("open_spec")?;
-            let encrypted_spec: Option<Vec<u8>> = row.get("sealed_spec")?;
-            Ok(AssignedMonitor {
+    tx.fetch_as(SQL, values, |row| {
+        let monitor_id: MonitorId = row.get("monitor_id")?;
+        let redacted_spec: String = row.get("open_spec")?;
+        let encrypted_spec: Option<Vec<u8>> = row.get("sealed_spec")?;
+        Ok(from_row!(row => AssignedMonitor {
+            get: revision, first_slot, anchor = "anchor_ms", interval = "interval_ms",
+                first_due_at = "first_due_ms";
+            .. monitor_id,
+            spec: specs::decrypt(
+                keys,
+                organisation_id,
                 monitor_id,
-                revision: row.get("revision")?,
-                first_slot: row.get("first_slot")?,
-                anchor: row.get("anchor_ms")?,
-                interval: row.get("interval_ms")?,
-                first_due_at: row.get("first_due_ms")?,
-                spec: specs::decrypt(
-                    keys,
-                    organisation_id,
-                    monitor_id,
-                    &redacted_spec,
-                    encrypted_spec.as_deref(),
-                ),
-            })
-        })
-        .collect()
+                &redacted_spec,
+                encrypted_spec.as_deref(),
+            ),
+        }))
+    })
+    .await
 }

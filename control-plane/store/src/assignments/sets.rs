@@ -3,8 +3,7 @@
 //! The list is split into chunks (parts), which are encrypted at rest because they contain monitor
 //! secrets.
 
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -70,13 +69,10 @@ pub async fn load_set_if_newer(
         parts.push(part);
     }
 
-    Ok(Some(StoredAssignmentSet {
-        version: row.get("version")?,
-        content_hash: row.get("content_hash")?,
-        envelope: row.get("envelope")?,
-        parts,
-        issued_at: row.get("issued_at")?,
-    }))
+    Ok(Some(from_row!(row => StoredAssignmentSet {
+        get: version, content_hash, envelope, issued_at;
+        .. parts,
+    })))
 }
 
 /// Returns the latest assignment set version for each of the given agents.
@@ -89,8 +85,8 @@ pub async fn latest_assignment_versions(
     let sql = crate::in_list_sql!(tx, "SELECT s.agent_id, s.version FROM agents a JOIN assignment_sets s
             ON s.organisation_id = a.organisation_id AND s.agent_id = a.id
         WHERE a.id ", texts "$1", " ORDER BY s.agent_id");
-    let rows = tx.fetch_all(sql, params![agent_ids]).await?;
-    rows.iter().map(|row| Ok((row.get("agent_id")?, row.get("version")?))).collect()
+    tx.fetch_as(sql, params![agent_ids], |row| Ok((row.get("agent_id")?, row.get("version")?)))
+        .await
 }
 
 /// Replaces the agent's assignment set. Returns `false`, without writing, if a newer set is already
@@ -203,8 +199,7 @@ pub async fn load_assignment_header(
 ) -> Result<Option<AssignmentSetHeader>, StoreError> {
     const SQL: &str = "SELECT version, content_hash, envelope, issued_at, first_monitors
         FROM assignment_sets WHERE organisation_id = $1 AND agent_id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, agent_id]).await?;
-    row.map(|row| {
+    tx.fetch_optional_as(SQL, params![organisation_id, agent_id], |row| {
         let encoded_ids: Option<Vec<u8>> = row.get("first_monitors")?;
         let decode_ids = |bytes: Vec<u8>| {
             bytes
@@ -221,7 +216,7 @@ pub async fn load_assignment_header(
             .. first_monitor_ids: encoded_ids.map(decode_ids),
         }))
     })
-    .transpose()
+    .await
 }
 
 /// Invalidates an agent's stored assignments if the agent reports a newer version than the database
@@ -265,6 +260,5 @@ pub async fn due_for_renewal(
         WHERE a.organisation_id = $1 AND a.state = 'enrolled'
             AND (s.issued_at IS NULL OR s.issued_at <= $2 OR s.issued_at > $3)
         ORDER BY a.id";
-    let rows = tx.fetch_all(SQL, params![organisation_id, issued_before, now]).await?;
-    rows.iter().map(|row| row.get("id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, issued_before, now], |row| row.get("id")).await
 }

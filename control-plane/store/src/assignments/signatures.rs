@@ -1,7 +1,6 @@
 //! Finds assignment sets that must be re-signed after a key rotation.
 
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::OrganisationId;
 
@@ -32,6 +31,5 @@ pub async fn find_stale_signatures(
     const SQL: &str = "SELECT a.id FROM agents a JOIN assignment_sets s
             ON s.organisation_id = a.organisation_id AND s.agent_id = a.id
         WHERE a.organisation_id = $1 AND a.state = 'enrolled' AND s.signed_for <> $2 || a.trusted_keys";
-    let rows = tx.fetch_all(SQL, params![organisation_id, format!("{active_keys}/")]).await?;
-    rows.iter().map(|row| row.get("id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, format!("{active_keys}/")], |row| row.get("id")).await
 }

@@ -129,7 +129,7 @@ pub async fn list_page(
         ORDER BY id DESC LIMIT $8";
     let Filter { actor, kind, subject, from, to } = filter.clone();
     let values = params![organisation, before_id, from, to, actor, kind, subject, limit];
-    tx.fetch_all(SQL, values).await?.iter().map(entry_from_row).collect()
+    tx.fetch_as(SQL, values, entry_from_row).await
 }
 
 fn entry_from_row(row: &Row) -> Result<Entry, StoreError> {

@@ -1,8 +1,7 @@
 //! Loads past requests for extra checks to confirm a failure. These help explain why an incident
 //! was or was not opened.
 
-use crate::{Row, StoreError, Tx};
-use crate::{from_row, params};
+use crate::{Row, StoreError, Tx, from_row, params};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde::Serialize;
@@ -91,16 +90,10 @@ async fn load_skipped_rounds(
         WHERE k.organisation_id = $1 AND k.monitor_id = $2 AND k.kept_at >= $3 AND k.kept_at <= $4
         ORDER BY k.kept_at DESC, r.name DESC LIMIT $5";
     let values = params![organisation_id, monitor_id, from, to, limit];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(SkippedRound {
-                skipped_at: row.get("kept_at")?,
-                region: row.get("region")?,
-                reason: row.get("reason")?,
-            })
-        })
-        .collect()
+    tx.fetch_as(SQL, values, |row| {
+        Ok(from_row!(row => SkippedRound { get: skipped_at = "kept_at", region, reason; }))
+    })
+    .await
 }
 
 /// Returns past attempts to confirm a monitor's failures with extra checks, most recent first.
@@ -134,22 +127,15 @@ async fn load_rounds(
     Ok(rounds)
 }
 
-fn read_count(row: &Row, column: &'static str) -> Result<u32, StoreError> {
-    Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
-}
-
 fn round_from_row(row: &Row) -> Result<ConfirmationRound, StoreError> {
     Ok(from_row!(row => ConfirmationRound {
-        get: id, revision, region, agent_id, asked_at, expires_at, settled_at, outcome;
-        .. failures: read_count(row, "failures")?,
-        orders: Vec::new(),
+        get: id, revision, region, agent_id, asked_at, expires_at, settled_at, outcome, failures;
+        .. orders: Vec::new(),
     }))
 }
 
 fn region_confirmation_from_row(row: &Row) -> Result<RegionConfirmation, StoreError> {
     Ok(from_row!(row => RegionConfirmation {
-        get: region, agent_id, sent_at, answered_at;
-        .. failures: read_count(row, "failures")?,
-        successes: read_count(row, "successes")?,
+        get: region, agent_id, sent_at, answered_at, failures, successes;
     }))
 }

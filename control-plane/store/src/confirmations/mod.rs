@@ -149,15 +149,13 @@ pub async fn confirmation_targets(
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.state = 'enrolled'
             AND g.lost_at IS NULL AND a.monitor_id ", uuids "$2",
         " ORDER BY a.monitor_id, a.region_id");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => ConfirmationTarget {
-                get: monitor_id, revision, region_id, agent_id;
-                json: capabilities;
-            }))
-        })
-        .collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
+        Ok(from_row!(row => ConfirmationTarget {
+            get: monitor_id, revision, region_id, agent_id;
+            json: capabilities;
+        }))
+    })
+    .await
 }
 
 /// Stores rounds of confirmation checks that were planned together, with a request for each of their

@@ -3,8 +3,7 @@
 //! An order is stored unsigned and waits for its turn (see [`crate::pacing`]). A scheduler then signs
 //! it, and the gateway that the agent is connected to sends it.
 
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
@@ -58,16 +57,13 @@ pub async fn list_unsigned(
         WHERE o.envelope IS NULL AND o.expires_at > $1 AND b.settled_at IS NULL
             AND b.held_for_host IS NULL
         ORDER BY b.asked_at LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![now, limit]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => UnsignedOrder {
-                get: organisation_id, burst_id, region_id, agent_id, monitor_id, revision, asked_at,
-                    expires_at;
-                .. failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
-            }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![now, limit], |row| {
+        Ok(from_row!(row => UnsignedOrder {
+            get: organisation_id, burst_id, region_id, agent_id, monitor_id, revision, asked_at,
+                expires_at, failures;
+        }))
+    })
+    .await
 }
 
 /// Stores the signed envelope of a confirmation request.
@@ -99,17 +95,13 @@ pub async fn list_open_orders(
         WHERE o.expires_at > $2 AND o.envelope IS NOT NULL AND o.answered_at IS NULL
             AND b.settled_at IS NULL AND o.agent_id ", texts "$1",
         " ORDER BY o.agent_id, o.burst_id LIMIT $3");
-    let rows = tx.fetch_all(sql, params![agent_ids, now, limit]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(OpenOrder {
-                kind: OrderKind::Confirmation,
-                agent_id: row.get("agent_id")?,
-                id: row.get("burst_id")?,
-                envelope: row.get("envelope")?,
-            })
-        })
-        .collect()
+    tx.fetch_as(sql, params![agent_ids, now, limit], |row| {
+        Ok(from_row!(row => OpenOrder {
+            get: agent_id, id = "burst_id", envelope;
+            .. kind: OrderKind::Confirmation,
+        }))
+    })
+    .await
 }
 
 /// Records that confirmation requests were sent to an agent. A request may be sent more than once,

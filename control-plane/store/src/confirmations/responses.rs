@@ -2,8 +2,7 @@
 //! complete or expired.
 
 use super::RoundOutcome;
-use crate::params;
-use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, from_row, params};
 use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
 use hyperverge_control_core::results::ConfirmationOrder;
 use hyperverge_control_core::time::Timestamp;
@@ -36,12 +35,9 @@ pub async fn load_agent_orders(
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .map(|row| {
-            let request = ConfirmationOrder {
-                monitor_id: row.get("monitor_id")?,
-                revision: row.get("revision")?,
-                max_failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
-                requested_at: row.get("asked_at")?,
-            };
+            let request = from_row!(row => ConfirmationOrder {
+                get: monitor_id, revision, max_failures = "failures", requested_at = "asked_at";
+            });
             Ok((row.get("id")?, request))
         })
         .collect()

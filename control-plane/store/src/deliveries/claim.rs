@@ -7,9 +7,8 @@
 //! The deliveries for one incident and recipient form a queue. Only the head of each queue is
 //! locked, so replicas never send from the same queue concurrently and never block each other.
 
-use super::{Delivery, collect, delivery_from_row, read_attempts};
-use crate::{Row, StoreError, Tx, Value};
-use crate::{from_row, params};
+use super::{Delivery, collect, delivery_from_row};
+use crate::{Row, StoreError, Tx, Value, from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
 use hyperverge_control_core::notification::limits::MAX_DELIVERY_QUEUE_ROWS;
 use hyperverge_control_core::notification::{
@@ -74,8 +73,7 @@ async fn fetch_channel_keys(
     sql: &'static str,
     values: Vec<Value>,
 ) -> Result<Vec<(OrganisationId, ChannelId)>, StoreError> {
-    let rows = tx.fetch_all(sql, values).await?;
-    rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("channel_id")?))).collect()
+    tx.fetch_as(sql, values, |row| Ok((row.get("organisation_id")?, row.get("channel_id")?))).await
 }
 
 /// Claims the next deliveries to send on a channel.
@@ -208,16 +206,14 @@ async fn load_queue(
         &head.recipient,
         i64::try_from(MAX_DELIVERY_QUEUE_ROWS).unwrap_or(i64::MAX)
     ];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| queue_entry_from_row(row, now)).collect()
+    tx.fetch_as(SQL, values, |row| queue_entry_from_row(row, now)).await
 }
 
 fn queue_entry_from_row(row: &Row, now: Timestamp) -> Result<DeliveryQueueEntry, StoreError> {
     Ok(from_row!(row => DeliveryQueueEntry {
-        get: id, event_number, next_at, outcome_unknown;
+        get: id, event_number, next_at, outcome_unknown, attempts;
         parse: kind, state;
-        .. attempts: read_attempts(row)?,
-        leased: row.get::<Option<Timestamp>>("lease_until")?.is_some_and(|until| until > now),
+        .. leased: row.get::<Option<Timestamp>>("lease_until")?.is_some_and(|until| until > now),
         replayed: row.get::<Option<Timestamp>>("replayed_at")?.is_some(),
     }))
 }

@@ -2,8 +2,7 @@
 
 use super::claim::ClaimRequest;
 use super::{Delivery, NewDelivery, delivery_from_row};
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_core::notification::pace::{self, RATE_WINDOW, RecentMessages};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::BTreeMap;
@@ -44,7 +43,7 @@ pub async fn throttle(
     let Some(row) = tx.fetch_optional(SELECT_RECENT, values).await? else { return Ok(()) };
 
     let recent_messages = RecentMessages {
-        messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),
+        messages: row.get("messages")?,
         digest_due_at: row.get("collects_until")?,
     };
     let due_at = pace::send_time(recent_messages, non_critical_count, delivery.now);

@@ -2,8 +2,7 @@
 //! discarded.
 
 use super::{Delivery, delivery_from_row};
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
@@ -17,8 +16,7 @@ pub async fn list_dead_letters(
     const SQL: &str = "SELECT * FROM deliveries
         WHERE organisation_id = $1 AND state = 'dead' AND id > $2 ORDER BY id LIMIT $3";
     let after_id = after_id.unwrap_or(DeliveryId::nil());
-    let rows = tx.fetch_all(SQL, params![organisation_id, after_id, limit]).await?;
-    rows.iter().map(delivery_from_row).collect()
+    tx.fetch_as(SQL, params![organisation_id, after_id, limit], delivery_from_row).await
 }
 
 /// Looks up a dead letter by ID.
@@ -29,8 +27,7 @@ pub async fn get_dead_letter(
 ) -> Result<Option<Delivery>, StoreError> {
     const SQL: &str =
         "SELECT * FROM deliveries WHERE organisation_id = $1 AND id = $2 AND state = 'dead'";
-    let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
-    row.as_ref().map(delivery_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, id], delivery_from_row).await
 }
 
 /// Requeues a dead letter and resets its attempt count. Returns `false` if `id` is not a dead

@@ -125,8 +125,7 @@ pub async fn get(
     id: DeliveryId,
 ) -> Result<Option<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries WHERE organisation_id = $1 AND id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
-    row.as_ref().map(delivery_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, id], delivery_from_row).await
 }
 
 /// Criteria for listing deliveries.
@@ -159,7 +158,7 @@ pub async fn list_page(
         filter.since.unwrap_or(Timestamp::UNIX_EPOCH),
         limit
     ];
-    tx.fetch_all(SQL, values).await?.iter().map(delivery_from_row).collect()
+    tx.fetch_as(SQL, values, delivery_from_row).await
 }
 
 /// Maximum number of deliveries returned by [`list_for_incident`].
@@ -174,8 +173,7 @@ pub async fn list_for_incident(
     const SQL: &str = "SELECT * FROM deliveries WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number, id LIMIT $3";
     let values = params![organisation_id, incident_id, MAX_INCIDENT_DELIVERIES];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(delivery_from_row).collect()
+    tx.fetch_as(SQL, values, delivery_from_row).await
 }
 
 /// Returns the number of pending deliveries and dead letters across all organisations.
@@ -229,11 +227,7 @@ pub async fn load_alert_status(
     }
 
     let parse_row = |row: &Row| -> Result<CurrentIncidentState, StoreError> {
-        Ok(CurrentIncidentState {
-            state: row.get("state")?,
-            verdict: row.get("verdict")?,
-            resolved_at: row.get("resolved_at")?,
-        })
+        Ok(from_row!(row => CurrentIncidentState { get: state, verdict, resolved_at; }))
     };
     row.as_ref().map(parse_row).transpose()
 }
@@ -298,7 +292,7 @@ pub async fn find_provider_reference(
         &delivery.recipient,
         delivery.id
     ];
-    tx.fetch_optional(SQL, values).await?.map(|row| row.json("reference")).transpose()
+    tx.fetch_optional_as(SQL, values, |row| row.json("reference")).await
 }
 
 /// Saves the reference that follow-up requests to the provider must include.
@@ -333,8 +327,10 @@ pub async fn list_provider_references(
                     AND later.event_number > d.event_number)
         ORDER BY d.id DESC LIMIT $4";
     let limit = crate::limits::MAX_REMINDERS;
-    let rows = tx.fetch_all(SQL, params![organisation_id, channel_id, since, limit]).await?;
-    rows.iter().map(|row| row.json("reference")).collect()
+    tx.fetch_as(SQL, params![organisation_id, channel_id, since, limit], |row| {
+        row.json("reference")
+    })
+    .await
 }
 
 /// Returns the channel's most recent delivery error.
@@ -346,8 +342,8 @@ pub async fn last_error(
     const SQL: &str = "SELECT last_error FROM deliveries
         WHERE organisation_id = $1 AND channel_id = $2 AND last_error IS NOT NULL
         ORDER BY id DESC LIMIT 1";
-    let row = tx.fetch_optional(SQL, params![organisation_id, channel_id]).await?;
-    row.map(|row| row.get("last_error")).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, channel_id], |row| row.get("last_error"))
+        .await
 }
 
 /// Returns when the channel's receiver last accepted a notification.
@@ -366,14 +362,9 @@ pub async fn last_accepted_at(
 fn delivery_from_row(row: &Row) -> Result<Delivery, StoreError> {
     Ok(from_row!(row => Delivery {
         get: organisation_id, id, channel_id, recipient, next_at, fence, outcome_unknown,
-            last_error, created_at, settled_at, replayed_at;
+            last_error, created_at, settled_at, replayed_at, attempts;
         json: notice;
         parse: state;
-        .. attempts: read_attempts(row)?,
-        is_legacy: row.get::<Option<i64>>("revivals")?.is_none(),
+        .. is_legacy: row.get::<Option<i64>>("revivals")?.is_none(),
     }))
-}
-
-fn read_attempts(row: &Row) -> Result<u32, StoreError> {
-    Ok(u32::try_from(row.get::<i64>("attempts")?).unwrap_or(u32::MAX))
 }

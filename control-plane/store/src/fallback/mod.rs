@@ -75,7 +75,8 @@ pub async fn load_incident_silences(
     organisation_id: OrganisationId,
     since: Timestamp,
 ) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
-    const SQL: &str = "SELECT i.subject_id, i.details, s.id AS silence_id, s.starts_at, s.ends_at
+    const SQL: &str =
+        "SELECT i.id, i.subject_id, i.details, s.id AS silence_id, s.starts_at, s.ends_at
         FROM suppressions s
         LEFT JOIN incident_groups g
             ON g.organisation_id = s.organisation_id AND g.lead_incident_id = s.incident_id

@@ -1,9 +1,8 @@
 //! Loads a monitor's results in arrival order.
 
-use crate::params;
 use crate::results::{self, Direction, missed_reason_code};
 use crate::series::{self, Series};
-use crate::{Row, StoreError, Tx};
+use crate::{Row, StoreError, Tx, from_row, params};
 use hyperverge_control_core::correlation::{CheckReport, ConfirmationCheckId, SlotReport};
 use hyperverge_control_core::history::{BatchWatermark, ReceivedReport};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -153,14 +152,12 @@ fn missed_range_from_row(row: &Row) -> Result<Option<ReceivedReport>, StoreError
     let reason =
         i32::try_from(reason_code).ok().and_then(|number| MissedReason::try_from(number).ok());
     let Some(reason_name) = reason.and_then(missed_reason_code) else { return Ok(None) };
-    Ok(Some(ReceivedReport {
-        received_at: row.get("received_at")?,
-        region_id: row.get("region_id")?,
-        revision: row.get("revision")?,
-        report: SlotReport::Missed {
+    Ok(Some(from_row!(row => ReceivedReport {
+        get: received_at, region_id, revision;
+        .. report: SlotReport::Missed {
             last_slot: row.get("last_slot")?,
             reason: reason_name.to_owned(),
         },
         watermark: BatchWatermark::Absent,
-    }))
+    })))
 }

@@ -2,8 +2,7 @@
 
 use super::{IncidentDelivery, MonitorSpan, announces_opening, incident_deliveries};
 use crate::incidents::{self, Event};
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_core::backtest::{NotificationRecord, Outage};
 use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
@@ -71,17 +70,13 @@ pub async fn load_notification_requests(
 ) -> Result<Vec<StoredNotificationRequest>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number LIMIT $3";
-    let rows =
-        tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_NOTIFICATION_REQUESTS]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => StoredNotificationRequest {
-                get: event_number, kind, quiet, due_at, created_at, settled_at;
-                .. suppression_reason: row.get::<Option<String>>("hold_reason")?.map(StoredReason::describe),
-                outcome: row.get::<Option<String>>("outcome")?.map(StoredReason::describe),
-            }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id, incident_id, MAX_NOTIFICATION_REQUESTS], |row| {
+        Ok(from_row!(row => StoredNotificationRequest {
+            get: event_number, kind, quiet, due_at, created_at, settled_at;
+            .. suppression_reason: row.get::<Option<String>>("hold_reason")?.map(StoredReason::describe),
+            outcome: row.get::<Option<String>>("outcome")?.map(StoredReason::describe),
+        }))
+    }).await
 }
 
 /// Returns the ID of the monitor's incident that was open at time `at`, if any.
@@ -97,7 +92,7 @@ pub async fn incident_at(
             AND opened_at <= $3 AND (resolved_at IS NULL OR resolved_at > $3)
         ORDER BY opened_at DESC LIMIT 1";
     let values = params![organisation_id, monitor_id.to_string(), at];
-    tx.fetch_optional(SQL, values).await?.map(|row| row.get("id")).transpose()
+    tx.fetch_optional_as(SQL, values, |row| row.get("id")).await
 }
 
 async fn load_outage(

@@ -6,8 +6,7 @@
 //! them.
 
 use crate::deliveries::{self, Delivery};
-use crate::params;
-use crate::{Row, StoreError, Tx};
+use crate::{Row, StoreError, Tx, params};
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use hyperverge_control_core::paging::Plan;
@@ -209,6 +208,6 @@ pub async fn subject_name(
     incident_id: IncidentId,
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "SELECT subject_name FROM incidents WHERE organisation_id = $1 AND id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, incident_id]).await?;
-    row.map(|row| row.get("subject_name")).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, incident_id], |row| row.get("subject_name"))
+        .await
 }

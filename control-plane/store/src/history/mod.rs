@@ -57,11 +57,9 @@ pub async fn distrust_periods(
     rows.iter()
         .rev()
         .map(|row| {
-            Ok(DistrustPeriod {
-                agent_id: row.get("agent_id")?,
-                from: row.get("lost_at")?,
-                until: row.get("regained_at")?,
-            })
+            Ok(from_row!(row => DistrustPeriod {
+                get: agent_id, from = "lost_at", until = "regained_at";
+            }))
         })
         .collect()
 }
@@ -80,16 +78,12 @@ pub async fn load_watermarks(
         FROM agent_batches WHERE received_at BETWEEN $2 AND $3 AND organisation_id = $1
             AND complete_through IS NOT NULL AND agent_id ", texts "$4",
         " GROUP BY agent_id ORDER BY received_at, agent_id");
-    let rows = tx.fetch_all(sql, params![organisation_id, from, until, agent_ids]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(AgentWatermark {
-                agent_id: row.get("agent_id")?,
-                received_at: row.get("received_at")?,
-                complete_through: row.get("through")?,
-            })
-        })
-        .collect()
+    tx.fetch_as(sql, params![organisation_id, from, until, agent_ids], |row| {
+        Ok(from_row!(row => AgentWatermark {
+            get: agent_id, received_at, complete_through = "through";
+        }))
+    })
+    .await
 }
 
 /// Returns all of the organisation's regions, including retired regions, ordered by name.
@@ -98,12 +92,10 @@ pub async fn load_regions(
     organisation_id: OrganisationId,
 ) -> Result<Vec<RegionHistory>, StoreError> {
     const SQL: &str = "SELECT * FROM regions WHERE organisation_id = $1 ORDER BY name";
-    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => RegionHistory {
-                get: id, name, first_agent_at, retired_at, private_from, private_until;
-            }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id], |row| {
+        Ok(from_row!(row => RegionHistory {
+            get: id, name, first_agent_at, retired_at, private_from, private_until;
+        }))
+    })
+    .await
 }

@@ -1,7 +1,6 @@
 //! Loads past revisions of monitor specifications.
 
-use crate::params;
-use crate::{StoreError, Tx, regions, spec_cache};
+use crate::{StoreError, Tx, from_row, params, regions, spec_cache};
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -46,13 +45,13 @@ pub async fn load_revisions_by_monitor(
         let monitor_id: MonitorId = row.get("monitor_id")?;
         let number: i64 = row.get("revision")?;
         match spec_cache::get_or_parse(row).map(Arc::unwrap_or_clone) {
-            Ok(spec) => revisions_by_monitor.entry(monitor_id).or_default().push(Revision {
-                number,
-                check_revision: row.get("check_revision")?,
-                spec,
-                created_at: row.get("created_at")?,
-                deleted: row.get("deleted")?,
-            }),
+            Ok(spec) => revisions_by_monitor.entry(monitor_id).or_default().push(
+                from_row!(row => Revision {
+                    get: check_revision, created_at, deleted;
+                    .. number,
+                    spec,
+                }),
+            ),
             Err(error) => {
                 warn!(monitor = %monitor_id, revision = number, %error, "skipping invalid revision");
             }

@@ -5,9 +5,8 @@
 
 use super::{Incident, incident_from_row, insert_user_event};
 use crate::alerts::marks;
-use crate::params;
-use crate::{StoreError, Tx};
-use hyperverge_control_core::ids::{IncidentId, OrganisationId, UserId};
+use crate::{StoreError, Tx, params};
+use hyperverge_control_core::ids::{ActorId, IncidentId, OrganisationId};
 use hyperverge_control_core::incident::Details;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::paging::{InheritedAcknowledgement, ReconcileRequest};
@@ -28,7 +27,7 @@ macro_rules! notified_members_condition {
 #[derive(Debug, Clone, Copy)]
 pub struct Acknowledger<'a> {
     /// ID of the user, the API token, or the channel whose acknowledgement link was used.
-    pub id: UserId,
+    pub id: ActorId,
     /// How the actor is shown in the timeline.
     pub description: &'a str,
     /// The name entered by an actor who has no account.
@@ -53,7 +52,7 @@ impl AlertMembers {
 pub async fn describe_actor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    id: UserId,
+    id: ActorId,
 ) -> Result<String, StoreError> {
     const SQL: &str = "SELECT COALESCE(
         (SELECT email FROM users WHERE organisation_id = $1 AND id = $2),
@@ -96,11 +95,11 @@ pub async fn acknowledge(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     members: AlertMembers,
-    user_id: UserId,
+    actor_id: ActorId,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
-    let description = describe_actor(tx, organisation_id, user_id).await?;
-    let acknowledger = Acknowledger { id: user_id, description: &description, name: None };
+    let description = describe_actor(tx, organisation_id, actor_id).await?;
+    let acknowledger = Acknowledger { id: actor_id, description: &description, name: None };
     acknowledge_as(tx, organisation_id, members, acknowledger, now).await
 }
 
@@ -193,7 +192,7 @@ pub async fn unacknowledge(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
-    user_id: UserId,
+    actor_id: ActorId,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
     let sql = crate::in_list_sql!(tx,
@@ -205,14 +204,14 @@ pub async fn unacknowledge(
     let ids: Vec<IncidentId> =
         tx.fetch_as(sql, params![organisation_id, ids], |row| row.get("id")).await?;
 
-    let actor = describe_actor(tx, organisation_id, user_id).await?;
+    let actor = describe_actor(tx, organisation_id, actor_id).await?;
     let summary = format!("Unacknowledged by {actor}");
     for id in &ids {
         insert_user_event(
             tx,
             organisation_id,
             *id,
-            user_id,
+            actor_id,
             EventKind::Unacknowledged.as_str(),
             summary.as_str(),
             now,
@@ -242,9 +241,6 @@ pub async fn find_open_member(
         notified_members_condition!(),
         " ORDER BY state DESC, id LIMIT 1"
     );
-    tx.fetch_optional(SQL, params![organisation_id, primary_incident_id])
-        .await?
-        .as_ref()
-        .map(incident_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, primary_incident_id], incident_from_row)
+        .await
 }

@@ -17,7 +17,7 @@ mod search;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::{Announcement, Details};
 use hyperverge_control_core::paging::LastOutage;
 use hyperverge_control_core::time::Timestamp;
@@ -86,11 +86,7 @@ pub async fn get(
     id: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1 AND id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, id])
-        .await?
-        .as_ref()
-        .map(incident_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, id], incident_from_row).await
 }
 
 /// Returns a page of timeline events, oldest first, starting after the event `after_number`. Pass 0
@@ -142,7 +138,7 @@ fn event_from_row(row: &Row) -> Result<Event, StoreError> {
     Ok(from_row!(row => Event {
         get: number, at, kind, summary;
         parse: verdict, scope;
-        json: evidence;
+        json_or_report: evidence;
     }))
 }
 
@@ -153,7 +149,7 @@ pub(super) async fn insert_user_event(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
-    user_id: UserId,
+    actor_id: ActorId,
     kind: &str,
     summary: &str,
     now: Timestamp,
@@ -162,7 +158,7 @@ pub(super) async fn insert_user_event(
             kind, verdict, scope, summary, evidence)
         SELECT organisation_id, id, last_event, $3, $4, verdict, scope, $5, $6
         FROM incidents WHERE organisation_id = $1 AND id = $2";
-    let evidence = serde_json::json!({ "user_id": user_id }).to_string();
+    let evidence = serde_json::json!({ "user_id": actor_id }).to_string();
     tx.execute(SQL, params![organisation_id, id, now, kind, summary, evidence]).await.map(drop)
 }
 
@@ -193,7 +189,7 @@ pub async fn load_last_outages(
 
     let mut last_outages = BTreeMap::new();
     for row in &rows {
-        let Ok(id) = row.get::<String>("subject_id")?.parse() else { continue };
+        let Some(id) = monitor_id_from_row(row) else { continue };
         let has_open_incident = row.get::<i64>("open")? > 0;
         let resolved_at: Option<Timestamp> = row.get("over_at")?;
         let is_down = row.get::<i64>("down")? > 0;
@@ -217,10 +213,7 @@ pub async fn affected_monitor_ids(
     let sql = crate::in_list_sql!(tx, "SELECT subject_id FROM incidents WHERE organisation_id = $1
             AND subject_kind || '' = 'monitor' AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
-    let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
-    let monitor_ids: Vec<Option<MonitorId>> =
-        rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
-    Ok(monitor_ids.into_iter().flatten().collect())
+    Ok(rows.iter().filter_map(monitor_id_from_row).collect())
 }
 
 /// Returns the open incidents about anything other than a monitor, such as an agent or region.
@@ -240,7 +233,7 @@ pub(super) fn incident_from_row(row: &Row) -> Result<Incident, StoreError> {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
             resolved_at, recovered_at, acknowledged_at, acknowledged_by, acknowledged_as, last_event, paged, flaps;
         parse: subject_kind, track, state, verdict, scope, severity;
-        json: regions;
+        json_or_report: regions;
         .. stays_warning: row.get("told_quietly")?, details: details_from_row(row)?,
         announcement: announcement_columns.map(|(at, finding)| Announcement { at, finding }),
     });
@@ -252,9 +245,12 @@ pub(crate) fn is_exempt_from_silence(row: &Row) -> Result<bool, StoreError> {
     Ok(details_from_row(row)?.exempt_silences.contains(&row.get("silence_id")?))
 }
 
-/// Parses the `details` column, falling back to the default so that unknown values from a newer
-/// release don't make the incident unreadable.
+/// Parses the `details` column. An unreadable field is reported, and the other fields are kept.
 pub(crate) fn details_from_row(row: &Row) -> Result<Details, StoreError> {
-    let text: Option<String> = row.get("details")?;
-    Ok(text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default())
+    row.json_fields_or_report("details")
+}
+
+/// Parses the `subject_id` of a monitor's incident.
+pub(crate) fn monitor_id_from_row(row: &Row) -> Option<MonitorId> {
+    row.read_or_report(|row| row.parse("subject_id"))
 }

@@ -1,8 +1,7 @@
 //! Stores each series' response time baseline, and schedules baseline updates.
 
-use crate::params;
 use crate::series::Series;
-use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_rows};
+use crate::{Row, StoreError, Tx, damage, encode_json_bytes, encode_json_rows, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{
     Band, Baseline, Detector, DetectorConfig, ObservedCertificate,
@@ -88,7 +87,7 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
 
     let parse_row = |row: &Row| {
         // Treat a monitor as paused if only a newer release can parse its specification.
-        let schedule = row.json::<Schedule>("open_spec").ok();
+        let schedule: Option<Schedule> = row.json_or_report("open_spec")?;
         let region = row.get::<Option<String>>("region")?.unwrap_or_default();
         let schedule =
             schedule.filter(|spec| spec.regions.iter().any(|name| name == "*" || *name == region));
@@ -114,11 +113,7 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
         })
     };
 
-    tx.fetch_all(sql, params![series_ids_to_json(series_ids)])
-        .await?
-        .iter()
-        .map(parse_row)
-        .collect()
+    tx.fetch_as(sql, params![series_ids_to_json(series_ids)], parse_row).await
 }
 
 /// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
@@ -181,7 +176,7 @@ pub async fn load_for_monitors(
 /// relearned.
 fn detector_from_row(row: &Row) -> Result<Detector, StoreError> {
     let body: Option<Vec<u8>> = row.get("body")?;
-    Ok(body.and_then(|body| Detector::decode(body.as_slice()).ok()).unwrap_or_default())
+    Ok(body.and_then(|body| damage::decode("body", &body)).unwrap_or_default())
 }
 
 pub(super) fn certificate_from_row(row: &Row) -> Result<Option<ObservedCertificate>, StoreError> {

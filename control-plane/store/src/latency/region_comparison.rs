@@ -1,8 +1,7 @@
 //! Finds monitors that behave differently across regions, and loads each region's current state.
 
 use super::{baselines, slowdowns};
-use crate::params;
-use crate::{Row, StoreError, Tx, results, states};
+use crate::{Row, StoreError, Tx, params, results, states};
 use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, view};
 use hyperverge_control_core::differences::{ComparedMonitor, ComparedRegion};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -31,8 +30,7 @@ pub async fn find_divergent_monitors(
                 WHERE s.organisation_id = $1 GROUP BY s.monitor_id
                 HAVING MIN(b.certificate_expires_s) < MAX(b.certificate_expires_s)
         ) AS found GROUP BY monitor_id ORDER BY MIN(place), monitor_id LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, limit]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, limit], |row| row.get("monitor_id")).await
 }
 
 /// Ranks the monitors that had an incident or slowdown in `range`, as known at time `as_of`.

@@ -1,8 +1,7 @@
 //! Storage for slowdowns: periods of unusually high latency.
 
-use crate::params;
 use crate::series::Series;
-use crate::{Row, StoreError, Tx};
+use crate::{Row, StoreError, Tx, from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::latency::{Slowdown, SlowdownEndReason};
 use hyperverge_control_core::time::Timestamp;
@@ -63,8 +62,7 @@ pub async fn slow_monitors(
 ) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT DISTINCT monitor_id FROM slowdowns
         WHERE organisation_id = $1 AND resolved_at IS NULL ORDER BY monitor_id LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, limit]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    tx.fetch_as(SQL, params![organisation_id, limit], |row| row.get("monitor_id")).await
 }
 
 /// Returns the end time and reason of the latest slowdown resolved at or after `since`, optionally
@@ -78,8 +76,10 @@ pub async fn latest_resolution(
     const SQL: &str = "SELECT ended_at, ending FROM slowdowns
         WHERE organisation_id = $1 AND region_id = COALESCE($2, region_id) AND resolved_at >= $3
         ORDER BY resolved_at DESC, ended_at DESC LIMIT 1";
-    let row = tx.fetch_optional(SQL, params![organisation_id, region_id, since]).await?;
-    row.map(|row| Ok((row.get("ended_at")?, row.parse("ending")?))).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, region_id, since], |row| {
+        Ok((row.get("ended_at")?, row.parse("ending")?))
+    })
+    .await
 }
 
 /// Returns the organisations with an ongoing slowdown or an open latency incident.
@@ -87,16 +87,13 @@ pub async fn affected_organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, 
     const SQL: &str = "SELECT organisation_id FROM slowdowns WHERE resolved_at IS NULL
         UNION SELECT organisation_id FROM incidents
             WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'latency'";
-    tx.fetch_all(SQL, params![]).await?.iter().map(|row| row.get("organisation_id")).collect()
+    tx.fetch_as(SQL, params![], |row| row.get("organisation_id")).await
 }
 
 fn slowdown_from_row(row: &Row) -> Result<Slowdown, StoreError> {
-    Ok(Slowdown {
-        started_at: row.get("started_at")?,
-        end: row.get::<Option<Timestamp>>("ended_at")?.zip(row.parse_optional("ending")?),
-        phase: row.parse_optional("phase")?,
-        baseline: row.get("usual_us")?,
-        observed: row.get("observed_us")?,
-        factor: row.get("factor")?,
-    })
+    Ok(from_row!(row => Slowdown {
+        get: started_at, baseline = "usual_us", observed = "observed_us", factor;
+        parse_optional: phase;
+        .. end: row.get::<Option<Timestamp>>("ended_at")?.zip(row.parse_optional("ending")?),
+    }))
 }

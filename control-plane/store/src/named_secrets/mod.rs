@@ -100,11 +100,7 @@ pub async fn lock_shared(
     const SELECT_FOR_SHARE: &str =
         "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2 FOR SHARE";
     let sql = tx.for_update(SELECT, SELECT_FOR_SHARE);
-    tx.fetch_optional(sql, params![organisation, lower_name])
-        .await?
-        .as_ref()
-        .map(secret_from_row)
-        .transpose()
+    tx.fetch_optional_as(sql, params![organisation, lower_name], secret_from_row).await
 }
 
 /// Returns the secrets that are fetched from a secret manager, ordered by name.
@@ -114,11 +110,7 @@ pub async fn list_managed(
 ) -> Result<Vec<StoredSecret>, StoreError> {
     const SQL: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND source IS NOT NULL
         ORDER BY lower_name LIMIT $2";
-    tx.fetch_all(SQL, params![organisation, limits::MAX_SECRETS])
-        .await?
-        .iter()
-        .map(secret_from_row)
-        .collect()
+    tx.fetch_as(SQL, params![organisation, limits::MAX_SECRETS], secret_from_row).await
 }
 
 pub async fn delete(

@@ -2,8 +2,7 @@
 //! its *owner*.
 
 use super::{SECRETS, StoredSecret};
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{Id, OrganisationId, SecretId};
 use hyperverge_control_core::secrets::named::NamedSecrets;
@@ -27,11 +26,7 @@ pub async fn list_secrets(
     const SQL: &str = "SELECT s.* FROM secret_uses u
         JOIN secrets s ON s.organisation_id = u.organisation_id AND s.id = u.secret_id
         WHERE u.organisation_id = $1 AND u.owner_id = $2";
-    tx.fetch_all(SQL, params![organisation, owner.as_uuid()])
-        .await?
-        .iter()
-        .map(SECRETS.read)
-        .collect()
+    tx.fetch_as(SQL, params![organisation, owner.as_uuid()], SECRETS.read).await
 }
 
 /// Like [`list_secrets`], but decrypts the values.
@@ -79,8 +74,10 @@ pub async fn list_owners(
             JOIN channels c ON c.organisation_id = u.organisation_id AND c.id = u.owner_id
             WHERE u.organisation_id = $1 AND u.secret_id = $2
         ORDER BY 1, 3 LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation, secret, limit]).await?;
-    rows.iter().map(|row| Ok(from_row!(row => Owner { get: kind, id, name; }))).collect()
+    tx.fetch_as(SQL, params![organisation, secret, limit], |row| {
+        Ok(from_row!(row => Owner { get: kind, id, name; }))
+    })
+    .await
 }
 
 /// Returns the number of monitors and channels that use a secret.

@@ -5,9 +5,8 @@ use super::Direction;
 use super::insert::index_for_boot;
 use super::span::Selection;
 use crate::history::MIN_UNIX_TIME;
-use crate::params;
 use crate::series::Series;
-use crate::{Row, StoreError, Tx};
+use crate::{Row, StoreError, Tx, from_row, params};
 use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::NewResult;
@@ -66,7 +65,7 @@ pub(super) async fn select_legacy(
         limit,
         outcomes.0
     ];
-    tx.fetch_all(sql, values).await?.iter().map(check_from_row).collect()
+    tx.fetch_as(sql, values, check_from_row).await
 }
 
 /// Returns the organisation, monitor and region IDs of the next series that has unmigrated results.
@@ -75,9 +74,10 @@ pub(crate) async fn next_series_key(
 ) -> Result<Option<(OrganisationId, MonitorId, RegionId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id, region_id FROM results
         ORDER BY organisation_id, monitor_id, region_id LIMIT 1";
-    let row = tx.fetch_optional(SQL, params![]).await?;
-    row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?, row.get("region_id")?)))
-        .transpose()
+    tx.fetch_optional_as(SQL, params![], |row| {
+        Ok((row.get("organisation_id")?, row.get("monitor_id")?, row.get("region_id")?))
+    })
+    .await
 }
 
 /// Returns a series' first `limit` legacy results, ordered by revision and then by position in the
@@ -89,7 +89,7 @@ pub(crate) async fn load_oldest(
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let sql = select!("ORDER BY r.revision, r.slot, r.burst_id, r.burst_index LIMIT $4");
     let values = params![organisation_id, monitor_id, region_id, limit];
-    tx.fetch_all(sql, values).await?.iter().map(check_from_row).collect()
+    tx.fetch_as(sql, values, check_from_row).await
 }
 
 /// Deletes a series' legacy results up to and including the given revision and schedule position.
@@ -143,38 +143,23 @@ fn check_from_row(row: &Row) -> Result<StoredCheck, StoreError> {
         (Some(_), Some(reported_through)) => BatchWatermark::Reported(reported_through),
     };
     let confirmation_id: ConfirmationId = row.get("burst_id")?;
+    let confirmation_index = if row.get("undated")? {
+        index_for_boot(confirmation_id.as_uuid())
+    } else {
+        row.get("burst_index")?
+    };
+    let result = from_row!(row => NewResult {
+        get: monitor_id, revision, slot, due = "due_us", started = "started_us", ended = "ended_us",
+            outcome, reason, message, resolve = "resolve_us", connect = "connect_us",
+            tls = "tls_us", processing = "processing_us", transfer = "transfer_us", address, status,
+            certificate_expires_s, sample, redirects, body_bytes, details;
+        .. confirmation_id,
+        confirmation_index,
+    });
     Ok(StoredCheck {
         agent_id: row.get("agent_id")?,
         received_at: row.get("received_at")?,
         complete_through: watermark,
-        row: NewResult {
-            monitor_id: row.get("monitor_id")?,
-            revision: row.get("revision")?,
-            slot: row.get("slot")?,
-            confirmation_id,
-            confirmation_index: if row.get("undated")? {
-                index_for_boot(confirmation_id.as_uuid())
-            } else {
-                row.get("burst_index")?
-            },
-            due: row.get("due_us")?,
-            started: row.get("started_us")?,
-            ended: row.get("ended_us")?,
-            outcome: row.get("outcome")?,
-            reason: row.get("reason")?,
-            message: row.get("message")?,
-            resolve: row.get("resolve_us")?,
-            connect: row.get("connect_us")?,
-            tls: row.get("tls_us")?,
-            processing: row.get("processing_us")?,
-            transfer: row.get("transfer_us")?,
-            address: row.get("address")?,
-            status: row.get("status")?,
-            certificate_expires_s: row.get("certificate_expires_s")?,
-            sample: row.get("sample")?,
-            redirects: row.get("redirects")?,
-            body_bytes: row.get("body_bytes")?,
-            details: row.get("details")?,
-        },
+        row: result,
     })
 }

@@ -3,14 +3,13 @@
 use super::span::{Selection, select_checks};
 use super::{Direction, OutcomeSet};
 use crate::series::{self, Series};
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, damage};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::Phases;
 use hyperverge_protocol::wire;
-use prost::Message;
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -51,7 +50,10 @@ pub struct StoredResult {
 impl StoredResult {
     /// Returns `true` if the result includes response headers or a body sample.
     pub(super) fn has_response(&self) -> bool {
-        let details = self.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
+        let details = self
+            .details
+            .as_deref()
+            .and_then(|bytes| damage::decode::<wire::Details>("details", bytes));
         self.sample.is_some() || details.is_some_and(|details| !details.headers.is_empty())
     }
 }

@@ -2,8 +2,7 @@
 
 use super::BATCH_SIZE;
 use crate::assignments::part_encryption_context;
-use crate::params;
-use crate::{Row, StoreError, Tx, specs, to_json_column};
+use crate::{Row, StoreError, Tx, params, specs, to_json_column};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets;
@@ -80,7 +79,7 @@ fn redact_and_encrypt(
     monitor_id: MonitorId,
     row: &Row,
 ) -> Result<Option<(String, Vec<u8>)>, StoreError> {
-    let Ok(spec) = specs::redacted_from_row(row) else { return Ok(None) };
+    let Some(spec) = row.read_or_report(specs::redacted_from_row) else { return Ok(None) };
     let stored_json: String = row.get("open_spec")?;
     let encrypted: Option<Vec<u8>> = row.get("sealed_spec")?;
     let full_json =

@@ -1,7 +1,6 @@
 //! Redacts the messages and body samples of stored results, in both rows and segments.
 
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, damage, params};
 use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_core::series::DaySegment;
 use hyperverge_protocol::redaction::redact_sample;
@@ -63,9 +62,9 @@ impl RedactedSeries {
         }
 
         for row in tx.fetch_all(SELECT_SEGMENTS, params![series]).await? {
-            let Ok(mut segment) = DaySegment::unpack(&row.get::<Vec<u8>>("body")?) else {
-                continue;
-            };
+            let segment = DaySegment::unpack(&row.get::<Vec<u8>>("body")?)
+                .inspect_err(|error| damage::report("body", None, error));
+            let Ok(mut segment) = segment else { continue };
             if segment.rewrite_text_fields(redact, redact_sample) {
                 redacted_series.days.push((row.get("day")?, segment.pack()));
             }

@@ -1,7 +1,6 @@
 //! Finds monitors that need evaluating even though no failure was reported.
 
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_core::evaluation::MAX_EVALUATION_INTERVAL;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::overload::{LATE_RESULT_THRESHOLD, OverloadLimits};
@@ -105,8 +104,7 @@ pub async fn due_for_evaluation(
         now + MAX_EVALUATION_INTERVAL,
         last_id
     ];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    tx.fetch_as(SQL, values, |row| row.get("monitor_id")).await
 }
 
 /// Returns the monitor ID that is `count` positions past `after_id`, or `None` if there are too few
@@ -118,8 +116,8 @@ pub async fn nth_id_after(
     count: i64,
 ) -> Result<Option<MonitorId>, StoreError> {
     const SQL: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT 1 OFFSET $3";
-    let row = tx.fetch_optional(SQL, params![organisation_id, after_id, count - 1]).await?;
-    row.map(|row| row.get("id")).transpose()
+    tx.fetch_optional_as(SQL, params![organisation_id, after_id, count - 1], |row| row.get("id"))
+        .await
 }
 
 /// Returns `true` if so many region states are failing or recovering that the outage is huge.

@@ -3,6 +3,7 @@
 //! During a rolling upgrade, older replicas update a row's message but not its failure details.
 //! The details are therefore stored with the message's checksum, and ignored if it no longer matches.
 
+use crate::damage;
 use hyperverge_control_core::correlation::StateRow;
 use hyperverge_protocol::failure::FailureDetails;
 
@@ -12,7 +13,9 @@ pub(super) fn encode(row: &StateRow) -> Option<String> {
 }
 
 pub(crate) fn decode(column: Option<String>, message: Option<&str>) -> Option<Box<FailureDetails>> {
-    let (stored_checksum, failure): (u32, _) = serde_json::from_str(&column?).ok()?;
+    let (stored_checksum, failure): (u32, _) = serde_json::from_str(&column?)
+        .inspect_err(|error| damage::report("failure", None, error))
+        .ok()?;
     (stored_checksum == checksum(message)).then_some(failure)
 }
 

@@ -68,7 +68,7 @@ pub(super) fn outage_from_row(
     if unchanged_until <= now || row.get::<String>("verdict")? != "down" {
         return Ok(None);
     }
-    let recent_checks = super::recent::recent_checks_from_row(row)?;
+    let recent_checks = row.json_or_report("recent_checks")?;
     Ok(Some(OngoingOutage { until: unchanged_until, recent_checks }))
 }
 

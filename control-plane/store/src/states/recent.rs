@@ -1,8 +1,7 @@
 //! Stores each monitor's recent checks, for calculating its failure rate, and the time until which
 //! evaluation can be skipped.
 
-use crate::params;
-use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, to_json_column};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, params, to_json_column};
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -18,14 +17,9 @@ pub async fn load_recent_checks(
     let sql = crate::in_list_sql!(tx, "SELECT monitor_id, recent_checks FROM monitor_states
         WHERE organisation_id = $1 AND recent_checks IS NOT NULL AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
-    rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("recent_checks")?))).collect()
-}
-
-pub(super) fn recent_checks_from_row(row: &Row) -> Result<RecentChecks, StoreError> {
-    match row.get::<Option<String>>("recent_checks")? {
-        Some(_) => row.json("recent_checks"),
-        None => Ok(RecentChecks::default()),
-    }
+    rows.iter()
+        .map(|row| Ok((row.get("monitor_id")?, row.json_or_report("recent_checks")?)))
+        .collect()
 }
 
 /// State, other than the verdict, that is carried over to a monitor's next evaluation.

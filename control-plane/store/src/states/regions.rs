@@ -229,7 +229,7 @@ async fn load_monitor_rows(
                 check_revision: row.get::<Option<i64>>("check_revision")?.unwrap_or(revision),
                 revised_at: (revision > 1).then_some(row.get("updated_at")?),
                 spec,
-                recent_checks: super::recent::recent_checks_from_row(row)?,
+                recent_checks: row.json_or_report("recent_checks")?,
             }),
             Err(error) => {
                 error!(monitor = %monitor_id, %error, "failed to read the stored monitor configuration")

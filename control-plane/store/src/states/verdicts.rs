@@ -103,8 +103,7 @@ pub async fn find_up_monitors(
     let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM monitor_states
         WHERE organisation_id = $1 AND verdict = 'up' AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| row.get("monitor_id")).await
 }
 
 fn monitor_state_from_row(row: &Row) -> Result<MonitorState, StoreError> {
@@ -112,7 +111,7 @@ fn monitor_state_from_row(row: &Row) -> Result<MonitorState, StoreError> {
         get: monitor_id, generation, since, recovered_at;
         parse: verdict;
         parse_optional: scope;
-        json: turns, recheck;
+        json_or_report: turns, recheck;
         .. settle_until: row.get("hold_until")?,
     }))
 }

@@ -17,7 +17,7 @@ pub async fn list_pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>
     const SQL: &str = "SELECT * FROM status_pages p WHERE maintenance <> 'hidden'
         OR EXISTS (SELECT 1 FROM status_announcements a
             WHERE a.organisation_id = p.organisation_id AND a.page_id = p.id)";
-    tx.fetch_all(SQL, params![]).await?.iter().map(page_with_organisation_from_row).collect()
+    tx.fetch_as(SQL, params![], page_with_organisation_from_row).await
 }
 
 /// Returns the recurring maintenance windows that have not ended by `now`, oldest first.
@@ -28,9 +28,8 @@ pub async fn list_recurring_windows(
 ) -> Result<Vec<StoredSuppression>, StoreError> {
     const SQL: &str = "SELECT * FROM suppressions
         WHERE organisation_id = $1 AND repeats IS NOT NULL AND ends_at > $2 ORDER BY id LIMIT $3";
-    let rows =
-        tx.fetch_all(SQL, params![organisation, now, limits::MAX_MAINTENANCE_WINDOWS]).await?;
-    rows.iter().map(MAINTENANCE_WINDOWS.read).collect()
+    let values = params![organisation, now, limits::MAX_MAINTENANCE_WINDOWS];
+    tx.fetch_as(SQL, values, MAINTENANCE_WINDOWS.read).await
 }
 
 /// Returns the maintenance occurrences announced on a page.
@@ -41,11 +40,7 @@ pub async fn list_for_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>
         let time = row.get("starts_at")?..row.get("ends_at")?;
         Ok(Occurrence { time, title: row.get("title")?, components: row.json("parts")? })
     };
-    tx.fetch_all(SQL, params![page.organisation_id, page.page_id])
-        .await?
-        .iter()
-        .map(parse_row)
-        .collect()
+    tx.fetch_as(SQL, params![page.organisation_id, page.page_id], parse_row).await
 }
 
 /// Records that a maintenance occurrence is announced by the given post.
@@ -79,7 +74,7 @@ pub async fn update(
         RETURNING post_id";
     let mut values = key_params(page, &occurrence.time);
     values.extend(params![&occurrence.title, to_json_column("parts", &occurrence.components)?]);
-    tx.fetch_optional(SQL, values).await?.map(|row| row.get("post_id")).transpose()
+    tx.fetch_optional_as(SQL, values, |row| row.get("post_id")).await
 }
 
 /// Deletes an announcement and returns its post ID.
@@ -91,7 +86,7 @@ pub async fn remove(
     const SQL: &str = "DELETE FROM status_announcements
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
         RETURNING post_id";
-    tx.fetch_optional(SQL, key_params(page, time)).await?.map(|row| row.get("post_id")).transpose()
+    tx.fetch_optional_as(SQL, key_params(page, time), |row| row.get("post_id")).await
 }
 
 fn key_params(page: PageKey, time: &Range<Timestamp>) -> Vec<Value> {

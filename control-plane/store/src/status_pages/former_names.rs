@@ -12,11 +12,7 @@ pub(super) async fn find_page(
     const SQL: &str = "SELECT p.* FROM former_page_names f
         JOIN status_pages p ON p.organisation_id = f.organisation_id AND p.id = f.page_id
         WHERE f.name = $1";
-    tx.fetch_optional(SQL, params![name])
-        .await?
-        .as_ref()
-        .map(page_with_organisation_from_row)
-        .transpose()
+    tx.fetch_optional_as(SQL, params![name], page_with_organisation_from_row).await
 }
 
 /// Removes the redirect for a name that is now used by a page.

@@ -4,7 +4,7 @@ pub mod announcements;
 pub mod former_names;
 
 use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column};
-use crate::{limits, params};
+use crate::{from_row, limits, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, StatusPageId, StatusPostId};
 use hyperverge_control_core::status_page::{Post, StatusPage};
 use hyperverge_control_core::time::Timestamp;
@@ -79,8 +79,7 @@ pub async fn find_by_name(
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages WHERE name = $1";
-    let row = tx.fetch_optional(SQL, params![name]).await?;
-    row.as_ref().map(page_with_organisation_from_row).transpose()
+    tx.fetch_optional_as(SQL, params![name], page_with_organisation_from_row).await
 }
 
 /// Looks up a published page by its current or former name, and returns it with its organisation
@@ -99,15 +98,14 @@ pub async fn find_published(
 /// Returns the ID of the page that uses `host` as its custom domain.
 pub async fn find_id_by_host(tx: &mut Tx, host: &str) -> Result<Option<StatusPageId>, StoreError> {
     const SQL: &str = "SELECT id FROM status_pages WHERE host = $1";
-    tx.fetch_optional(SQL, params![host]).await?.map(|row| row.get("id")).transpose()
+    tx.fetch_optional_as(SQL, params![host], |row| row.get("id")).await
 }
 
 /// Returns the names of all published pages.
 pub async fn list_published_names(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
     const SQL: &str =
         "SELECT name FROM status_pages WHERE published OR published_with_password ORDER BY name";
-    let rows = tx.fetch_all(SQL, params![]).await?;
-    rows.iter().map(|row| row.get("name")).collect()
+    tx.fetch_as(SQL, params![], |row| row.get("name")).await
 }
 
 /// Maps each custom domain to its page's current name, followed by any former names.
@@ -138,8 +136,7 @@ pub async fn list_posts(
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at >= $3
         ORDER BY starts_at DESC LIMIT $4";
     let values = params![organisation_id, page_id, since, limits::MAX_DISPLAYED_POSTS];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| post_from_row(row).map(|stored| stored.post)).collect()
+    tx.fetch_as(SQL, values, |row| post_from_row(row).map(|stored| stored.post)).await
 }
 
 /// Updates a page's posts after its components are renamed.
@@ -230,35 +227,22 @@ fn page_from_row(row: &Row) -> Result<StoredPage, StoreError> {
         ..StatusPage::default()
     };
 
-    Ok(StoredPage {
-        id: row.get("id")?,
-        page: page.with_sections(row.json("parts")?),
-        team: row.get("team")?,
-        revision: row.get("revision")?,
-        created_at: row.get("created_at")?,
-        updated_at: row.get("updated_at")?,
-    })
+    Ok(from_row!(row => StoredPage {
+        get: id, team, revision, created_at, updated_at;
+        .. page: page.with_sections(row.json("parts")?),
+    }))
 }
 
 fn post_from_row(row: &Row) -> Result<StoredPost, StoreError> {
-    Ok(StoredPost {
-        page_id: row.get("page_id")?,
-        incident_id: row.get("incident_id")?,
-        post: Post {
-            id: row.get("id")?,
-            kind: row.parse("kind")?,
-            title: row.get("title")?,
-            components: row.json("parts")?,
-            starts_at: row.get("starts_at")?,
-            ends_at: row.get("ends_at")?,
-            updates: row.json("updates")?,
-            from_window: row.get("from_window")?,
-        }
-        .normalised(),
-        revision: row.get("revision")?,
-        created_at: row.get("created_at")?,
-        updated_at: row.get("updated_at")?,
-    })
+    let post = from_row!(row => Post {
+        get: id, title, starts_at, ends_at, from_window;
+        parse: kind;
+        json: components = "parts", updates;
+    });
+    Ok(from_row!(row => StoredPost {
+        get: page_id, incident_id, revision, created_at, updated_at;
+        .. post: post.normalised(),
+    }))
 }
 
 impl Record for StoredPage {

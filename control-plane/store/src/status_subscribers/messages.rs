@@ -1,8 +1,7 @@
 //! The queue of messages waiting to be sent to status page subscribers.
 
 use super::{Subscriber, subscriber_from_row};
-use crate::params;
-use crate::{Row, StoreError, Tx};
+use crate::{Row, StoreError, Tx, from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, StatusPageId, StatusPostId, SubscriberId};
 use hyperverge_control_core::status_page::{PageKey, SubscriberKind};
@@ -124,12 +123,10 @@ pub async fn claim(
     let mut messages = Vec::with_capacity(claimed_rows.len());
     for row in &claimed_rows {
         let Some(subscriber) = subscribers.get(&row.get("subscriber_id")?) else { continue };
-        messages.push(QueuedUpdate {
-            subscriber: subscriber.clone(),
-            post_id: row.get("post_id")?,
-            posted_at: row.get("said_at")?,
-            attempts: u32::try_from(row.get::<i64>("attempts")?).unwrap_or(u32::MAX),
-        });
+        messages.push(from_row!(row => QueuedUpdate {
+            get: post_id, posted_at = "said_at", attempts;
+            .. subscriber: subscriber.clone(),
+        }));
     }
     Ok(messages)
 }

@@ -8,7 +8,7 @@ pub use messages::{
 };
 
 use super::{Row, StoreError, Tx, Value};
-use crate::{from_row, params};
+use crate::{damage, from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, StatusPageId, SubscriberId};
 use hyperverge_control_core::secrets::MARKER;
@@ -104,8 +104,7 @@ pub async fn list_page(
         JOIN status_pages p ON p.organisation_id = s.organisation_id AND p.id = s.page_id
         WHERE s.organisation_id = $1 AND s.id > $2 ORDER BY s.id LIMIT $3";
     let values = params![organisation_id, cursor.unwrap_or(SubscriberId::nil()), limit];
-    let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| Ok((subscriber_from_row(keys, row)?, row.get("page")?))).collect()
+    tx.fetch_as(SQL, values, |row| Ok((subscriber_from_row(keys, row)?, row.get("page")?))).await
 }
 
 /// Deletes a subscriber and their pending messages. Returns their page, if they existed.
@@ -119,8 +118,8 @@ pub async fn remove(
     const DELETE_SUBSCRIBER: &str =
         "DELETE FROM status_subscribers WHERE organisation_id = $1 AND id = $2 RETURNING page_id";
     tx.execute(DELETE_MESSAGES, params![organisation_id, id]).await?;
-    let row = tx.fetch_optional(DELETE_SUBSCRIBER, params![organisation_id, id]).await?;
-    row.map(|row| row.get("page_id")).transpose()
+    tx.fetch_optional_as(DELETE_SUBSCRIBER, params![organisation_id, id], |row| row.get("page_id"))
+        .await
 }
 
 /// Decrypts the address in a subscriber row, returning `None` on failure.
@@ -151,7 +150,11 @@ fn address_encryption_context(organisation_id: OrganisationId, id: SubscriberId)
 /// Parses a subscriber row. An address that cannot be decrypted becomes a placeholder, so that
 /// other subscribers can still be listed and notified.
 fn subscriber_from_row(keys: &Keys, row: &Row) -> Result<Subscriber, StoreError> {
-    subscriber_with_address(row, decrypt_address(keys, row).unwrap_or_else(|| MARKER.to_owned()))
+    let address = decrypt_address(keys, row).unwrap_or_else(|| {
+        damage::report("sealed_address", row.get("id").ok(), "cannot be decrypted");
+        MARKER.to_owned()
+    });
+    subscriber_with_address(row, address)
 }
 
 fn subscriber_with_address(row: &Row, address: String) -> Result<Subscriber, StoreError> {

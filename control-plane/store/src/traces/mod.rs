@@ -11,7 +11,7 @@ pub use sources::{
 
 use super::{Row, StoreError, Tx};
 use crate::limits::{TRACE_QUEUE_TIMEOUT, TRACE_REUSE_WINDOW};
-use crate::{from_row, params};
+use crate::{damage, from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, TraceId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::{NetworkPath, TraceOutcome};
@@ -132,8 +132,10 @@ pub async fn list_for_request(
 ) -> Result<Vec<Trace>, StoreError> {
     const SQL: &str = "SELECT * FROM traces
         WHERE organisation_id = $1 AND asked_at = $2 AND request_id = $3 ORDER BY region";
-    let rows = tx.fetch_all(SQL, params![organisation_id, requested_at, request_id]).await?;
-    rows.iter().map(|row| trace_from_row(row, now)).collect()
+    tx.fetch_as(SQL, params![organisation_id, requested_at, request_id], |row| {
+        trace_from_row(row, now)
+    })
+    .await
 }
 
 /// Returns the number of traceroute requests that users made after `since`.
@@ -157,7 +159,7 @@ pub async fn list_recent(
     const SQL: &str = "SELECT * FROM traces WHERE organisation_id = $1 AND asked_at > $2
         AND (answered_at > $3 OR answer IS NULL AND expires_at > $4)";
     let values = params![organisation_id, now - TRACE_QUEUE_TIMEOUT, now - TRACE_REUSE_WINDOW, now];
-    tx.fetch_all(SQL, values).await?.iter().map(|row| trace_from_row(row, now)).collect()
+    tx.fetch_as(SQL, values, |row| trace_from_row(row, now)).await
 }
 
 /// Returns `true` if none of the traces are pending.
@@ -168,9 +170,10 @@ pub fn all_finished(traces: &[Trace]) -> bool {
 fn trace_from_row(row: &Row, now: Timestamp) -> Result<Trace, StoreError> {
     let is_signed = row.get::<Option<Vec<u8>>>("envelope")?.is_some();
     let path = match row.get::<Option<Vec<u8>>>("answer")? {
-        Some(bytes) => {
-            NetworkPath::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default())
-        }
+        Some(bytes) => match damage::decode::<TraceAnswer>("answer", &bytes) {
+            Some(response) => NetworkPath::from_wire(&response),
+            None => NetworkPath::not_traced("the stored traceroute is unreadable"),
+        },
         None if row.get::<Timestamp>("expires_at")? > now => NetworkPath::pending(),
         None if is_signed => NetworkPath::not_traced("timed out waiting for the agent"),
         None => NetworkPath::not_traced("the request expired while queued"),

@@ -2,8 +2,7 @@
 
 use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{MAX_AGENT_INCIDENT_TRACES, MAX_AGENT_TRACES};
-use crate::{StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params};
 use hyperverge_control_core::ids::{OrganisationId, TraceId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::NetworkPath;
@@ -28,12 +27,10 @@ pub async fn list_unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTr
             FROM traces WHERE answer IS NULL AND expires_at > $1) q
         WHERE envelope IS NULL AND (place <= $2 OR request_id IS NOT NULL AND place <= $3)
         ORDER BY id";
-    let rows = tx.fetch_all(SQL, params![now, MAX_AGENT_INCIDENT_TRACES, MAX_AGENT_TRACES]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => UnsignedTrace { get: organisation_id, id, agent_id, address; }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![now, MAX_AGENT_INCIDENT_TRACES, MAX_AGENT_TRACES], |row| {
+        Ok(from_row!(row => UnsignedTrace { get: organisation_id, id, agent_id, address; }))
+    })
+    .await
 }
 
 /// Stores the signed form of a traceroute request, unless another scheduler has already done so.
@@ -56,12 +53,10 @@ pub async fn list_open_orders(
 ) -> Result<Vec<OpenOrder>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT id, agent_id, envelope FROM traces
         WHERE answer IS NULL AND expires_at > $2 AND envelope IS NOT NULL AND agent_id ", texts "$1", "");
-    let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => OpenOrder { get: id, agent_id, envelope; .. kind: OrderKind::Trace }))
-        })
-        .collect()
+    tx.fetch_as(sql, params![agent_ids, now], |row| {
+        Ok(from_row!(row => OpenOrder { get: id, agent_id, envelope; .. kind: OrderKind::Trace }))
+    })
+    .await
 }
 
 /// Stores a traceroute result. Duplicate and unsolicited results are ignored.

@@ -1,7 +1,7 @@
 //! Finds the monitors that need a traceroute, and the agent and address to use in each region.
 
-use crate::{StoreError, Tx, assignments, results};
-use crate::{from_row, params};
+use crate::incidents::monitor_id_from_row;
+use crate::{StoreError, Tx, assignments, from_row, params, results};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::{CONNECT_FAILURES, is_connect_failure};
@@ -59,12 +59,10 @@ pub async fn list_failing_monitors(
         FROM region_states WHERE failures > 0 AND state = 'down' AND reason ", texts "$1",
         " GROUP BY organisation_id, monitor_id LIMIT $2");
     let reasons: Vec<String> = CONNECT_FAILURES.map(str::to_owned).into();
-    let rows = tx.fetch_all(sql, params![reasons, limit]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => FailingMonitor { get: organisation_id, monitor_id, regions, since; }))
-        })
-        .collect()
+    tx.fetch_as(sql, params![reasons, limit], |row| {
+        Ok(from_row!(row => FailingMonitor { get: organisation_id, monitor_id, regions, since; }))
+    })
+    .await
 }
 
 /// Returns a trace source for each region that has checked a monitor's current revision, keyed by
@@ -105,6 +103,6 @@ pub async fn load_open_incidents(
             AND track <> 'certificate' AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     let rows = tx.fetch_all(sql, params![organisation_id, subjects]).await?;
-    let parse_monitor_id = |subject: String| subject.parse().unwrap_or_default();
-    rows.iter().map(|row| Ok((row.get("id")?, parse_monitor_id(row.get("subject_id")?)))).collect()
+    let valid_rows = rows.iter().filter_map(|row| Some((row, monitor_id_from_row(row)?)));
+    valid_rows.map(|(row, monitor_id)| Ok((row.get("id")?, monitor_id))).collect()
 }

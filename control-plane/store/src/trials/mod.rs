@@ -8,7 +8,7 @@ pub use orders::{UnsignedTrial, list_open_orders, list_unsigned, store_envelope}
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::ids::{OrganisationId, TrialId, UserId};
+use hyperverge_control_core::ids::{ActorId, OrganisationId, TrialId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use orders::encrypt_order;
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 pub struct NewTrial<'a> {
     pub organisation_id: OrganisationId,
     pub id: TrialId,
-    pub requested_by: UserId,
+    pub requested_by: ActorId,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
     /// The host on which the run waits for its turn.
@@ -51,7 +51,7 @@ pub struct TrialRegionResult {
 pub async fn count_recent_by_user(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    requested_by: UserId,
+    requested_by: ActorId,
     since: Timestamp,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
@@ -158,10 +158,8 @@ pub async fn list_results(
 ) -> Result<Vec<TrialRegionResult>, StoreError> {
     const SQL: &str = "SELECT region, agent_id, answer, expires_at FROM trials
         WHERE organisation_id = $1 AND id = $2 ORDER BY region";
-    let rows = tx.fetch_all(SQL, params![organisation_id, id]).await?;
-    rows.iter()
-        .map(|row| {
-            Ok(from_row!(row => TrialRegionResult { get: region, agent_id, answer, expires_at; }))
-        })
-        .collect()
+    tx.fetch_as(SQL, params![organisation_id, id], |row| {
+        Ok(from_row!(row => TrialRegionResult { get: region, agent_id, answer, expires_at; }))
+    })
+    .await
 }

@@ -5,8 +5,7 @@
 
 use crate::confirmations::{OpenOrder, OrderKind};
 use crate::limits::{MAX_AGENT_AUTOMATED_TEST_RUNS, MAX_AGENT_TEST_RUNS};
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -44,32 +43,28 @@ pub async fn list_unsigned(
         WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)
         ORDER BY q.place LIMIT $2";
 
-    let rows = tx
-        .fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TEST_RUNS, MAX_AGENT_TEST_RUNS])
-        .await?;
-    rows.iter()
-        .map(|row| {
-            let organisation_id: OrganisationId = row.get("organisation_id")?;
-            let id: TrialId = row.get("id")?;
-            let agent_id: String = row.get("agent_id")?;
-            let encrypted: Vec<u8> = row.get("sealed_order")?;
-            let spec_json = decrypt_order(keys, organisation_id, id, &agent_id, &encrypted)?;
-            let region = row.get("region")?;
-            let response_timeout = row.get::<Option<TimeDelta>>("wait_ms")?;
-            let expires_at =
-                response_timeout.map_or(row.get("expires_at")?, |timeout| now + timeout);
-            let wants_preview = row.get::<i64>("wants_preview")? == 1;
-            Ok(UnsignedTrial {
-                organisation_id,
-                id,
-                agent_id,
-                region,
-                expires_at,
-                spec_json,
-                wants_preview,
-            })
+    let values = params![now, limit, MAX_AGENT_AUTOMATED_TEST_RUNS, MAX_AGENT_TEST_RUNS];
+    tx.fetch_as(SQL, values, |row| {
+        let organisation_id: OrganisationId = row.get("organisation_id")?;
+        let id: TrialId = row.get("id")?;
+        let agent_id: String = row.get("agent_id")?;
+        let encrypted: Vec<u8> = row.get("sealed_order")?;
+        let spec_json = decrypt_order(keys, organisation_id, id, &agent_id, &encrypted)?;
+        let region = row.get("region")?;
+        let response_timeout = row.get::<Option<TimeDelta>>("wait_ms")?;
+        let expires_at = response_timeout.map_or(row.get("expires_at")?, |timeout| now + timeout);
+        let wants_preview = row.get::<i64>("wants_preview")? == 1;
+        Ok(UnsignedTrial {
+            organisation_id,
+            id,
+            agent_id,
+            region,
+            expires_at,
+            spec_json,
+            wants_preview,
         })
-        .collect()
+    })
+    .await
 }
 
 /// Stores the signed form of a test run request. Returns `false` if another scheduler signed it
@@ -97,17 +92,14 @@ pub async fn list_open_orders(
 ) -> Result<Vec<OpenOrder>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT organisation_id, id, agent_id, sealed_order FROM trials
         WHERE is_signed = 1 AND answer IS NULL AND expires_at > $2 AND agent_id ", texts "$1", "");
-    let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
-    rows.iter()
-        .map(|row| {
-            let id: TrialId = row.get("id")?;
-            let agent_id: String = row.get("agent_id")?;
-            let encrypted: Vec<u8> = row.get("sealed_order")?;
-            let envelope =
-                decrypt_order(keys, row.get("organisation_id")?, id, &agent_id, &encrypted)?;
-            Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id: id.as_uuid(), envelope })
-        })
-        .collect()
+    tx.fetch_as(sql, params![agent_ids, now], |row| {
+        let id: TrialId = row.get("id")?;
+        let agent_id: String = row.get("agent_id")?;
+        let encrypted: Vec<u8> = row.get("sealed_order")?;
+        let envelope = decrypt_order(keys, row.get("organisation_id")?, id, &agent_id, &encrypted)?;
+        Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id: id.as_uuid(), envelope })
+    })
+    .await
 }
 
 pub(super) fn encrypt_order(

@@ -2,8 +2,7 @@
 //!
 //! Previews are encrypted at rest and deleted when the API request finishes.
 
-use crate::params;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, damage, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_protocol::wire::Preview;
@@ -41,7 +40,7 @@ pub async fn get(
     let encrypted: Vec<u8> = row.get("sealed_preview")?;
     let plaintext =
         keys.decrypt(encryption_context(organisation, id, agent).as_bytes(), &encrypted).ok();
-    Ok(plaintext.and_then(|bytes| Preview::decode(bytes.as_slice()).ok()))
+    Ok(plaintext.and_then(|bytes| damage::decode("sealed_preview", &bytes)))
 }
 
 /// Deletes a test run's previews, and rejects any that arrive later.

@@ -172,11 +172,13 @@ async fn assert_acknowledges_once(
     let members =
         incidents::AlertMembers { primary_incident_id: incident_id, ids: vec![incident_id] };
     let acknowledged =
-        incidents::acknowledge(tx, organisation, members.clone(), user_id, at(54_000))
+        incidents::acknowledge(tx, organisation, members.clone(), user_id.into(), at(54_000))
             .await
             .unwrap();
     assert!(acknowledged);
-    assert!(!incidents::acknowledge(tx, organisation, members, user_id, at(1)).await.unwrap());
+    assert!(
+        !incidents::acknowledge(tx, organisation, members, user_id.into(), at(1)).await.unwrap()
+    );
 }
 
 async fn assert_lifecycle_is_recorded(tx: &mut Tx, fleet: &TestFleet, resolved_id: IncidentId) {
@@ -412,6 +414,29 @@ async fn batch_evaluation_updates_each_incident_independently() {
         );
         let rows = states::load_region_states(&mut tx, organisation, monitor_ids).await.unwrap();
         assert_eq!(rows.len(), 5);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn damaged_state_keeps_valid_details_and_does_not_stop_other_monitors() {
+    on_both_databases(async |store| {
+        let (fleet, mut tx, damaged) = setup(&store).await;
+        fail_region(&mut tx, &fleet, damaged, 0, at(40_000)).await;
+        evaluate(&mut tx, &fleet, damaged, at(52_000)).await;
+        for sql in [
+            r#"UPDATE incidents SET regions = '7', details = '{"relapses": 3, "relapse": 7}'"#,
+            "UPDATE monitor_states SET turns = '7', recheck = '7', recent_checks = '{'",
+        ] {
+            assert_eq!(tx.execute(sql, params![]).await.unwrap(), 1);
+        }
+        let details = expect_single_incident(&mut tx, &fleet).await.details;
+        assert_eq!((details.relapses, details.relapse), (3, None));
+
+        let intact = insert_assigned_monitor(&mut tx, &fleet, 1).await;
+        fail_region(&mut tx, &fleet, intact, 0, at(40_000)).await;
+        let summary = evaluate_all(&mut tx, &fleet, &[damaged, intact], at(53_000)).await;
+        assert_eq!(summary.opened_scopes, [Scope::Local]);
     })
     .await;
 }

@@ -3,7 +3,7 @@
 use crate::at;
 use crate::fleet::create_test_fleet;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, EnrollmentTokenId, OrganisationId};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::tokens::{self, NewToken};
@@ -79,7 +79,7 @@ async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
         let mut ids = Vec::new();
         for n in 0..3u8 {
             let id = clock::new_id();
-            let created_by = UserId::from_u128(1);
+            let created_by = ActorId::from_u128(1);
             let created_at = at(5);
             let expires_at = at(100);
             let secret_hash = vec![n; 32];

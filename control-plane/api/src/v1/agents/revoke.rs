@@ -35,6 +35,6 @@ pub(super) async fn revoke(
 
     api.shared.wake_signals.gateway.notify_one();
     api.shared.wake_signals.planner.notify_one();
-    info!(agent = id, by = %caller.user, "agent revoked");
+    info!(agent = id, by = %caller.actor, "agent revoked");
     Ok(Json(agent))
 }

@@ -63,7 +63,7 @@ pub(super) async fn create(
         name: name.clone(),
         role,
         prefix: secret.chars().take(PREFIX_CHARS).collect(),
-        created_by: caller.user,
+        created_by: caller.actor,
         person_id: grantor.user_id,
         person_role: None,
         person_teams: Vec::new(),

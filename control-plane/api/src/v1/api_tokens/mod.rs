@@ -5,13 +5,13 @@ mod take_over;
 
 use crate::caller::Admin;
 use crate::page::{Page, PageQuery, Paged};
-use crate::resource::{Access, Context, Endpoints, Identity, Kind, Resource};
+use crate::resource::{Access, Context, Endpoints, Identity, Kind, Loadable, Resource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
 use http::Uri;
 use hyperverge_api_types as types;
-use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, ApiTokenId, OrganisationId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::api_tokens::{self, ApiToken};
 use hyperverge_control_store::{Tx, users};
@@ -37,7 +37,6 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for types::ApiToken {
-    type Id = ApiTokenId;
     type Row = ApiToken;
 
     const KIND: &'static Kind = &KIND;
@@ -46,20 +45,24 @@ impl Resource for types::ApiToken {
         Identity { id: self.id, name: &self.name, revision: 1 }
     }
 
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        _: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        Ok(api_tokens::get(ctx.tx, ctx.organisation, id).await?)
-    }
-
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
         to_responses(ctx.tx, ctx.organisation, rows).await
     }
 
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         Ok(api_tokens::revoke(ctx.tx, ctx.organisation, row.id, ctx.now).await?.is_some())
+    }
+}
+
+impl Loadable for types::ApiToken {
+    type Id = ApiTokenId;
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        _: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        Ok(api_tokens::get(ctx.tx, ctx.organisation, id).await?)
     }
 }
 
@@ -87,8 +90,9 @@ pub(super) async fn to_responses(
     organisation: OrganisationId,
     tokens: Vec<ApiToken>,
 ) -> Result<Vec<types::ApiToken>, Problem> {
-    let user_ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
-    let emails: BTreeMap<UserId, String> =
+    let user_ids =
+        tokens.iter().flat_map(|token| [token.created_by, token.person_id.into()]).collect();
+    let emails: BTreeMap<ActorId, String> =
         users::display_names(tx, organisation, user_ids).await?.into_iter().collect();
 
     let to_response = |token: ApiToken| types::ApiToken {
@@ -100,7 +104,7 @@ pub(super) async fn to_responses(
         },
         created_at: ApiTimestamp::from(token.created_at),
         created_by: emails.get(&token.created_by).cloned(),
-        person: emails.get(&token.person_id).cloned(),
+        person: emails.get(&token.person_id.into()).cloned(),
         paused: token.person_role.is_none(),
         expires_at: token.expires_at.map(ApiTimestamp::from),
         used_at: token.used_at.map(ApiTimestamp::from),

@@ -76,7 +76,7 @@ pub(super) async fn forgot_password(
         email: user.email.clone(),
         role: user.role,
         teams: Vec::new(),
-        created_by: user.id,
+        created_by: user.id.into(),
         created_at: now,
         expires_at: now + PASSWORD_RESET_TTL,
     };

@@ -47,8 +47,9 @@ pub(super) async fn reset(
     let mut tx = api.shared.store.begin().await?;
     let link = links::redeem(&mut tx, PASSWORD_RESET, hash, now).await?.ok_or_else(link_gone)?;
     // Look up the user by ID, because the email address may since have moved to another account.
-    let user =
-        users::get(&mut tx, link.organisation_id, link.created_by).await?.ok_or_else(link_gone)?;
+    let user = users::get(&mut tx, link.organisation_id, link.created_by.as_user())
+        .await?
+        .ok_or_else(link_gone)?;
     if !methods::may_reset_password(&mut tx, &api.shared.settings().oidc, &user).await? {
         return Err(link_gone());
     }

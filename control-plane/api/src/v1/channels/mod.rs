@@ -13,8 +13,8 @@ pub(super) use test::test_result;
 
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Kind, Listed, NoFilter, PatchStyle, Resource, Schemas,
-    SourceFilter,
+    Access, Context, Endpoints, Identity, Kind, Listed, Loadable, NoFilter, PatchStyle, Resource,
+    Schemas, SourceFilter,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
@@ -86,7 +86,6 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for types::Channel {
-    type Id = ChannelId;
     type Row = Channel;
 
     const KIND: &'static Kind = &KIND;
@@ -97,19 +96,6 @@ impl Resource for types::Channel {
 
     fn has_live_state(&self) -> bool {
         self.source.is_some() || self.failing_since.is_some()
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        Ok(match access {
-            Access::Read => channels::get(ctx.tx, ctx.organisation, id).await?,
-            Access::Write { new_name } => {
-                references::lock_for_update(ctx.tx, ctx.organisation, id, new_name).await?
-            }
-        })
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -149,6 +135,23 @@ impl Resource for types::Channel {
         deliveries::discard_for_channel(ctx.tx, ctx.organisation, row.id, ctx.now).await?;
         uses::replace(ctx.tx, ctx.organisation, row.id, &[]).await?;
         Ok(channels::delete(ctx.tx, ctx.organisation, row.id).await?)
+    }
+}
+
+impl Loadable for types::Channel {
+    type Id = ChannelId;
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        Ok(match access {
+            Access::Read => channels::get(ctx.tx, ctx.organisation, id).await?,
+            Access::Write { new_name } => {
+                references::lock_for_update(ctx.tx, ctx.organisation, id, new_name).await?
+            }
+        })
     }
 }
 

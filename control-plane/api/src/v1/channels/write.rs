@@ -57,7 +57,9 @@ impl Writable for types::Channel {
         let is_default = is_default(&request, team.as_ref(), old);
 
         let id = old.map_or_else(clock::new_id, |old| old.id);
-        let (config, sealed_config) = match config.map_err(Problem::invalid)? {
+        let config = config.map_err(Problem::invalid)?;
+        let changed_secret = config.replaces_secret(stored_config.as_ref()).then_some("config");
+        let (config, sealed_config) = match config {
             ConfigUpdate::Keep(old) => (old.config.clone(), old.sealed_config.clone()),
             ConfigUpdate::Set(config) => {
                 secrets::encrypt_config(
@@ -98,7 +100,7 @@ impl Writable for types::Channel {
         };
         match old {
             Some(old) if *old == channel => Ok(channel.into()),
-            Some(old) => update(ctx, old, channel).await,
+            Some(old) => Ok(Stored { changed_secret, ..update(ctx, old, channel).await?.into() }),
             None => insert(ctx, channel).await,
         }
     }
@@ -126,7 +128,7 @@ async fn update(
     ctx: &mut Context<'_>,
     old: &Channel,
     channel: Channel,
-) -> Result<Stored<Channel>, Problem> {
+) -> Result<Channel, Problem> {
     fallback::check_change(ctx, Some(old), &channel).await?;
     let channel = Channel { revision: old.revision + 1, updated_at: Some(ctx.now), ..channel };
     channels::update(ctx.tx, &channel, old.revision)
@@ -136,9 +138,7 @@ async fn update(
     if channel.name != old.name {
         references::propagate_rename(ctx, &old.name, &channel).await?;
     }
-
-    let has_new_secret = channel.config == old.config && channel.sealed_config != old.sealed_config;
-    Ok(Stored { changed_secret: has_new_secret.then_some("config"), ..channel.into() })
+    Ok(channel)
 }
 
 /// A channel is a default channel unless it belongs to a team. A request that mentions neither field
@@ -162,6 +162,13 @@ enum ConfigUpdate<'a> {
     /// Keep this channel's ciphertext, because encrypting again would look like a change.
     Keep(&'a Channel),
     Set(Box<ChannelConfig>),
+}
+
+impl ConfigUpdate<'_> {
+    /// Returns `true` if a secret changes. `stored` is `None` if it can't be decrypted.
+    fn replaces_secret(&self, stored: Option<&ChannelConfig>) -> bool {
+        matches!(self, Self::Set(new) if stored.is_none_or(|old| new.replaces_secret_of(old)))
+    }
 }
 
 /// Parses the requested configuration, and restores its redacted secrets from `stored_config`.

@@ -11,10 +11,9 @@ use hyperverge_control_core::series::ChartPoint;
 use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_control_store::latency::{baselines, slowdowns};
 use hyperverge_control_store::results::{self, CurrentResult};
-use hyperverge_control_store::{StoreError, Tx, charts, series};
+use hyperverge_control_store::{StoreError, Tx, charts, damage, series};
 use hyperverge_protocol::outcome::Details;
 use hyperverge_protocol::wire;
-use prost::Message;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -138,7 +137,10 @@ fn slowdown_response(slowdown: &Slowdown) -> types::Slowdown {
 
 fn extract_certificate(check: &CurrentResult) -> Option<types::SeenCertificate> {
     let expires_at = ApiTimestamp(check.certificate_expires_s?.saturating_mul(1_000));
-    let details = check.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
+    let details = check
+        .details
+        .as_deref()
+        .and_then(|bytes| damage::decode::<wire::Details>("details", bytes));
     let tls = details.and_then(|details| Details::from_wire(&details).tls).unwrap_or_default();
     let [subject, issuer, fingerprint] =
         [tls.subject, tls.issuer, tls.fingerprint].map(|text| (!text.is_empty()).then_some(text));

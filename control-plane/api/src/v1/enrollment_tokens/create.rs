@@ -53,7 +53,7 @@ pub(super) async fn create(
     let region = get_or_create_region(&mut tx, caller.organisation, &new_token, now).await?;
     let options = TokenOptions {
         organisation: caller.organisation,
-        created_by: caller.user,
+        created_by: caller.actor,
         region,
         ttl,
         uses: new_token.uses.unwrap_or(1),

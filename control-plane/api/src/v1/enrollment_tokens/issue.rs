@@ -4,7 +4,7 @@ use crate::Timestamp as ApiTimestamp;
 use hyperverge_api_types::CreatedEnrollmentToken;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, EnrollmentTokenId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::regions::Region;
 use hyperverge_control_store::tokens::{self, NewToken};
@@ -17,7 +17,7 @@ use std::time::Duration;
 /// plane.
 pub(crate) struct TokenOptions {
     pub(crate) organisation: OrganisationId,
-    pub(crate) created_by: UserId,
+    pub(crate) created_by: ActorId,
     pub(crate) region: Region,
     pub(crate) ttl: Duration,
     pub(crate) uses: i64,

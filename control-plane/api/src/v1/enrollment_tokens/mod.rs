@@ -8,7 +8,9 @@ pub use own_agent::issue_local_agent_token;
 
 use crate::from_stored::FromStored;
 use crate::page::{ListQuery, Paged};
-use crate::resource::{Access, Context, Endpoints, Identity, Kind, Listed, NoFilter, Resource};
+use crate::resource::{
+    Access, Context, Endpoints, Identity, Kind, Listed, Loadable, NoFilter, Resource,
+};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::EnrollmentTokenId;
@@ -37,7 +39,6 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for types::EnrollmentToken {
-    type Id = EnrollmentTokenId;
     type Row = EnrollmentToken;
 
     const KIND: &'static Kind = &KIND;
@@ -46,20 +47,24 @@ impl Resource for types::EnrollmentToken {
         Identity { id: self.id, name: "", revision: 1 }
     }
 
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        _: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        Ok(tokens::get(ctx.tx, ctx.organisation, id).await?)
-    }
-
     async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
         Ok(rows.into_iter().map(Self::from_stored).collect())
     }
 
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         Ok(tokens::delete(ctx.tx, ctx.organisation, row.id).await?)
+    }
+}
+
+impl Loadable for types::EnrollmentToken {
+    type Id = EnrollmentTokenId;
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        _: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        Ok(tokens::get(ctx.tx, ctx.organisation, id).await?)
     }
 }
 

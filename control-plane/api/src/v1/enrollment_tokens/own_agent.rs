@@ -11,7 +11,7 @@ use hyperverge_control_store::{StoreError, organisations, regions};
 /// registered yet.
 pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, StoreError> {
     let owner = organisations::installation_owner(&mut shared.store.read().await?).await?;
-    let Some((organisation, created_by)) = owner else { return Ok(None) };
+    let Some((organisation, owner_id)) = owner else { return Ok(None) };
 
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
@@ -29,7 +29,7 @@ pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, 
 
     let options = TokenOptions {
         organisation,
-        created_by,
+        created_by: owner_id.into(),
         region,
         ttl: LOCAL_AGENT_TOKEN_TTL,
         uses: 1,

@@ -30,7 +30,7 @@ pub(super) async fn acknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let members = load_own_members(&mut tx, caller, id).await?;
-    incidents::acknowledge(&mut tx, organisation, members, caller.user, now).await?;
+    incidents::acknowledge(&mut tx, organisation, members, caller.actor, now).await?;
     let incident = load_unresolved_incident(&mut tx, organisation, id).await?;
     let audit_target = ("incident", id, incident.subject_name.as_str());
     audit::record_action(&mut tx, &caller, "acknowledged", audit_target).await?;
@@ -53,7 +53,8 @@ pub(super) async fn unacknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let ids = load_own_members(&mut tx, caller, id).await?.ids;
-    let is_changed = incidents::unacknowledge(&mut tx, organisation, ids, caller.user, now).await?;
+    let is_changed =
+        incidents::unacknowledge(&mut tx, organisation, ids, caller.actor, now).await?;
     let incident = load_unresolved_incident(&mut tx, organisation, id).await?;
     if is_changed {
         let audit_target = ("incident", id, incident.subject_name.as_str());

@@ -53,7 +53,7 @@ pub(super) async fn comment(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     teams::authorise(&mut tx, caller, &incident).await?;
-    let new_comment = comments::insert(&mut tx, organisation, id, caller.user, &text, now)
+    let new_comment = comments::insert(&mut tx, organisation, id, caller.actor, &text, now)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     if comments::count(&mut tx, organisation, id).await? > limits::MAX_COMMENTS {
@@ -63,7 +63,7 @@ pub(super) async fn comment(
         )));
     }
 
-    let users = UserEmails::load(&mut tx, organisation, [caller.user]).await?;
+    let users = UserEmails::load(&mut tx, organisation, [caller.actor]).await?;
     let view = CommentView::new(new_comment, &users);
     let event = AuditEvent {
         action: "created",

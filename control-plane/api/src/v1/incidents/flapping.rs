@@ -36,7 +36,7 @@ pub(super) async fn resolve(
         return Err(Problem::conflict("the incident is already resolved"));
     }
 
-    let resolved_by = incidents::describe_actor(&mut tx, organisation, caller.user).await?;
+    let resolved_by = incidents::describe_actor(&mut tx, organisation, caller.actor).await?;
     let group_wait = api.shared.settings().correlator.group_wait();
     let summary =
         evaluation::resolve_flapping(&mut tx, organisation, &incident, &resolved_by, group_wait)

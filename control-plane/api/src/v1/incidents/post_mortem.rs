@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
 use hyperverge_control_core::correlation::RegionView;
-use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
+use hyperverge_control_core::ids::{ActorId, ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::explain_reason;
 use hyperverge_control_core::post_mortem::{
     self, Comment, DeliveryRecord, Group, Member, PostMortemData, render,
@@ -60,7 +60,8 @@ async fn load_post_mortem_data(
     let deliveries =
         load_deliveries(tx, organisation, &incident, &events, &mut truncated_sections).await?;
     let authors = stored_comments.iter().map(|comment| comment.author_id);
-    let users = UserEmails::load(tx, organisation, authors.chain(incident.acknowledged_by)).await?;
+    let acknowledged_by = incident.acknowledged_by.map(ActorId::from);
+    let users = UserEmails::load(tx, organisation, authors.chain(acknowledged_by)).await?;
     let target =
         notices::monitor_target(tx, organisation, incident.subject_kind, &incident.subject_id)
             .await?;
@@ -89,7 +90,7 @@ async fn load_post_mortem_data(
             .get(&id)
             .is_some_and(|status| status.resolves_at.is_some()),
         acknowledged: incident.acknowledged_at.map(|at| {
-            let user_name = incident.acknowledged_by.map(|id| users.display_name(id));
+            let user_name = acknowledged_by.map(|id| users.display_name(id));
             (at, incident.acknowledged_as.clone().or(user_name).unwrap_or_default())
         }),
         events: events.into_iter().map(to_post_mortem_event).collect(),

@@ -6,17 +6,16 @@ pub(super) use replace::{has_expired, has_same_schedule};
 
 use super::silences::add_team_label;
 use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
-use crate::page::{ListQuery, Paged};
-use crate::resource::table::TableResource;
 use crate::resource::{
-    Context, Endpoints, Identity, Input, Kind, ListFilter, Listed, PatchStyle, Resource, Saved,
-    Schemas, Stored, Writable,
+    Context, Endpoints, Identity, Input, Kind, ListFilter, PatchStyle, Resource, Saved, Schemas,
+    Stored, Writable,
 };
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::suppressions::find_unfinished_windows;
-use hyperverge_control_store::{names, params};
+use hyperverge_control_store::{Value, names, params};
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -67,6 +66,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl SuppressionView for types::MaintenanceWindow {
+    type Filter = WindowFilter;
+
     const RESOURCE_KIND: &'static Kind = &KIND;
     const SUPPRESSION_KIND: SuppressionKind = SuppressionKind::Maintenance;
 
@@ -112,24 +113,16 @@ pub(crate) struct WindowFilter {
 }
 
 impl ListFilter for WindowFilter {
+    fn table_params(&self, now: Timestamp) -> Vec<Value> {
+        params![self.active, now]
+    }
+
     fn source(&self) -> Option<&str> {
         self.source.as_deref()
     }
 
     fn team(&self) -> Option<&str> {
         self.team.as_deref()
-    }
-}
-
-impl Listed for types::MaintenanceWindow {
-    type Filter = WindowFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        let filter = params![query.filter.active, ctx.now];
-        ctx.load_rows(Self::TABLE, &query.page, filter).await
     }
 }
 

@@ -11,7 +11,6 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_core::ids::ApiTokenId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::auth::methods;
 use hyperverge_control_services::auth::throttle::AttemptOrigin;
@@ -41,15 +40,13 @@ async fn me(
 ) -> Result<Json<types::Account>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let organisation = super::organisation::load(&mut tx, caller.organisation).await?;
-    let user_key = (caller.organisation, caller.user);
+    let user_key = (caller.organisation, caller.actor.as_user());
     let oidc = &api.shared.settings().oidc;
     let account = accounts::get(&mut tx, user_key).await?;
-    let token =
-        api_tokens::get(&mut tx, caller.organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
-            .await?;
+    let token = api_tokens::get(&mut tx, caller.organisation, caller.actor.as_token()).await?;
     let has_provider = methods::has_sso_provider(&mut tx, oidc, caller.organisation).await?;
     Ok(Json(types::Account {
-        id: caller.user.as_uuid(),
+        id: caller.actor.as_uuid(),
         token: token.map(|token| token.name),
         second_factor: account.as_ref().is_some_and(|account| account.has_second_factor),
         must_set_up_second_factor: second_factors::is_setup_pending(&mut tx, &caller).await?,
@@ -59,14 +56,14 @@ async fn me(
         email: account.map(|account| account.user.email).unwrap_or_default(),
         role: caller.role.into(),
         all_teams: teams::list_names(&mut tx, caller.organisation).await?,
-        teams: teams::for_actor(&mut tx, caller.organisation, caller.user).await?,
+        teams: teams::for_actor(&mut tx, caller.organisation, caller.actor).await?,
         organisation,
     }))
 }
 
 async fn load_current_user(api: &Api, caller: &Caller) -> Result<User, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let user = users::get(&mut tx, caller.organisation, caller.user).await?;
+    let user = users::get(&mut tx, caller.organisation, caller.actor.as_user()).await?;
     user.ok_or_else(|| Problem::not_found("user"))
 }
 

@@ -39,7 +39,8 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let sessions =
-        login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+        login_sessions::list_for_user(&mut tx, caller.organisation, caller.actor.as_user(), now)
+            .await?;
     let to_response = |session: login_sessions::ActiveSession| Session {
         id: session.family.as_uuid(),
         client: session.client,
@@ -63,7 +64,7 @@ pub(super) async fn end_all(
     login_sessions::revoke_other_sessions(
         &mut tx,
         caller.organisation,
-        caller.user,
+        caller.actor.as_user(),
         no_excluded_session,
         now,
     )
@@ -83,7 +84,8 @@ pub(super) async fn end(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let sessions =
-        login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+        login_sessions::list_for_user(&mut tx, caller.organisation, caller.actor.as_user(), now)
+            .await?;
     if !sessions.iter().any(|session| session.family == id) {
         return Err(Problem::not_found("session"));
     }

@@ -32,8 +32,8 @@ mod trial;
 use crate::input::JsonBody;
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    self, Access, Context, Endpoints, Identity, Input, Kind, Listed, Resource, ResourceRequest,
-    Saved, Schemas, Stored, Writable,
+    self, Access, Context, Endpoints, Identity, Input, Kind, Listed, Loadable, Resource,
+    ResourceRequest, Saved, Schemas, Stored, Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
@@ -119,7 +119,6 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for types::Monitor {
-    type Id = MonitorId;
     type Row = Monitor;
 
     const KIND: &'static Kind = &KIND;
@@ -132,17 +131,6 @@ impl Resource for types::Monitor {
         self.source.is_some()
             || self.state.scope.is_some()
             || !self.state.verdict.is(Verdict::Unknown)
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        match access {
-            Access::Read => Ok(load_for_display(ctx, vec![id]).await?.pop()),
-            Access::Write { .. } => Ok(monitors::lock(ctx.tx, ctx.organisation, id).await?),
-        }
     }
 
     async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -165,6 +153,21 @@ impl Resource for types::Monitor {
 
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         delete::delete_one(ctx, row).await.map(|()| true)
+    }
+}
+
+impl Loadable for types::Monitor {
+    type Id = MonitorId;
+
+    async fn load(
+        ctx: &mut Context<'_>,
+        id: Self::Id,
+        access: Access<'_>,
+    ) -> Result<Option<Self::Row>, Problem> {
+        match access {
+            Access::Read => Ok(load_for_display(ctx, vec![id]).await?.pop()),
+            Access::Write { .. } => Ok(monitors::lock(ctx.tx, ctx.organisation, id).await?),
+        }
     }
 }
 

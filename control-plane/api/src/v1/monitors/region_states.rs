@@ -5,10 +5,10 @@ use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::CrossCheck;
+use hyperverge_control_store::damage;
 use hyperverge_control_store::states::{MonitorOverview, RegionItem};
 use hyperverge_protocol::outcome::{Details, Phases};
 use hyperverge_protocol::wire;
-use prost::Message;
 use std::time::Duration;
 
 impl FromStored<MonitorOverview> for types::MonitorRegions {
@@ -59,7 +59,7 @@ pub(super) fn phases_in_millis(phases: Phases) -> types::Phases {
 
 /// Decodes stored check details, returning `None` if this version doesn't understand them.
 pub(super) fn decode_details(bytes: &[u8]) -> Option<types::Embedded<Details>> {
-    let mut details = wire::Details::decode(bytes).ok()?;
+    let mut details = damage::decode::<wire::Details>("details", bytes)?;
 
     // The response's `details` field excludes failure details, so return `None` if nothing else was
     // recorded.

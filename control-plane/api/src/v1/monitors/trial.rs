@@ -89,7 +89,7 @@ pub(super) async fn check(
     let test_run = NewTrial {
         organisation_id: organisation,
         id,
-        requested_by: caller.user,
+        requested_by: caller.actor,
         requested_at: now,
         expires_at: start_by + to_time_delta(TEST_RUN_GRACE_PERIOD),
         target_host: spec.target_host(),
@@ -159,7 +159,7 @@ async fn load_stored_spec(
 
 async fn enforce_rate_limit(tx: &mut Tx, caller: Caller, now: Timestamp) -> Result<(), Problem> {
     let minute = to_time_delta(MINUTE);
-    if trials::count_recent_by_user(tx, caller.organisation, caller.user, now - minute).await?
+    if trials::count_recent_by_user(tx, caller.organisation, caller.actor, now - minute).await?
         >= MAX_TEST_RUNS_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));

@@ -51,7 +51,7 @@ pub(super) async fn invite(
         email: email.clone(),
         role,
         teams: parse_membership(&teams)?,
-        created_by: caller.user,
+        created_by: caller.actor,
         created_at: now,
         expires_at: now + INVITATION_TTL,
     };

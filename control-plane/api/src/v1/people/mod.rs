@@ -13,7 +13,7 @@ pub(super) use provider::require_provider;
 use crate::precondition::content_revision;
 use crate::resource::Kind;
 use crate::{Api, Problem};
-use hyperverge_control_core::ids::{ApiTokenId, UserId};
+use hyperverge_control_core::ids::UserId;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, api_tokens, names, organisations, teams};
@@ -58,13 +58,12 @@ impl VerifiedAdmin {
     pub(super) async fn lock(tx: &mut Tx, caller: &Caller) -> Result<Self, Problem> {
         let organisation = caller.organisation;
         organisations::lock(tx, organisation).await?;
-        let (user_id, role) =
-            match api_tokens::get(tx, organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
-                .await?
-            {
-                Some(token) => (token.person_id, token.effective_role()),
-                None => (caller.user, users::active_role(tx, organisation, caller.user).await?),
-            };
+        let user_id = caller.actor.as_user();
+        let token = api_tokens::get(tx, organisation, caller.actor.as_token()).await?;
+        let (user_id, role) = match token {
+            Some(token) => (token.person_id, token.effective_role()),
+            None => (user_id, users::active_role(tx, organisation, user_id).await?),
+        };
         let role = role.filter(|role| *role >= Role::Admin);
         let role = role.ok_or_else(|| {
             Problem::forbidden("this action requires the admin role, which you no longer have")

@@ -15,10 +15,9 @@ use hyperverge_control_core::probe_metrics::{
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::results::{self, CurrentResult};
-use hyperverge_control_store::states;
+use hyperverge_control_store::{damage, states};
 use hyperverge_protocol::outcome::Details;
 use hyperverge_protocol::wire;
-use prost::Message;
 use std::convert::Infallible;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -116,7 +115,10 @@ fn result_to_metrics(
 
     let duration_us =
         result.ended_us.saturating_since(result.started_us).as_micros().max(0).unsigned_abs();
-    let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
+    let details = result
+        .details
+        .as_deref()
+        .and_then(|bytes| damage::decode::<wire::Details>("details", bytes));
     let latest_result = LatestProbeResult {
         kind: monitor.spec.kind,
         outcome: result.outcome,

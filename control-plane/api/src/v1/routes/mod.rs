@@ -3,17 +3,15 @@
 
 mod test;
 
-use crate::page::{ListQuery, Paged};
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Input, Kind, Listed, PatchStyle, Resource, Schemas,
-    SourceFilter, Stored, Writable,
+    Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Schemas, SourceFilter, Stored,
+    Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::ids::RouteId;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
@@ -85,7 +83,6 @@ pub(crate) struct RouteBody {
 }
 
 impl Resource for types::Route {
-    type Id = RouteId;
     type Row = StoredRoute;
 
     const KIND: &'static Kind = &KIND;
@@ -96,14 +93,6 @@ impl Resource for types::Route {
 
     fn has_live_state(&self) -> bool {
         self.source.is_some()
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -125,17 +114,6 @@ impl Resource for types::Route {
 
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         Ok(routes::delete(ctx.tx, ctx.organisation, row.id).await?)
-    }
-}
-
-impl Listed for types::Route {
-    type Filter = SourceFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
     }
 }
 
@@ -168,6 +146,8 @@ impl Writable for types::Route {
 }
 
 impl TableResource for types::Route {
+    type Filter = SourceFilter;
+
     const TABLE: &'static Table<Self::Row> = &ROUTES;
     const LIMIT: i64 = limits::MAX_ROUTES;
 

@@ -10,11 +10,7 @@ pub(super) use write::propagate_changes;
 
 use crate::caller::require_role;
 use crate::limits::MAX_LISTED_SECRET_USES;
-use crate::page::{ListQuery, Paged};
-use crate::resource::table::TableResource;
-use crate::resource::{
-    Access, Context, Endpoints, Identity, Kind, Listed, PatchStyle, Resource, Schemas, SourceFilter,
-};
+use crate::resource::{Context, Endpoints, Identity, Kind, PatchStyle, Resource, Schemas};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
@@ -82,21 +78,12 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 impl Resource for types::Secret {
-    type Id = SecretId;
     type Row = StoredSecret;
 
     const KIND: &'static Kind = &KIND;
 
     fn identity(&self) -> Identity<'_> {
         Identity { id: self.id, name: &self.name, revision: self.revision }
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -113,17 +100,6 @@ impl Resource for types::Secret {
         require_unused(ctx.tx, ctx.organisation, row.id, "deleted").await?;
         named_secrets::delete(ctx.tx, ctx.organisation, row.id).await?;
         Ok(true)
-    }
-}
-
-impl Listed for types::Secret {
-    type Filter = SourceFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
     }
 }
 

@@ -3,7 +3,7 @@
 use super::{fetch_external_values, require_unused};
 use crate::input::JsonBody;
 use crate::resource::table::{self, TableResource};
-use crate::resource::{Context, Input, ResourceRequest, Saved, Stored, Writable};
+use crate::resource::{Context, Input, ResourceRequest, Saved, SourceFilter, Stored, Writable};
 use crate::{Problem, limits, teams};
 use hyperverge_api_types as types;
 use hyperverge_api_types::NewNamedSecret;
@@ -80,6 +80,8 @@ impl Writable for types::Secret {
 }
 
 impl TableResource for types::Secret {
+    type Filter = SourceFilter;
+
     const TABLE: &'static Table<Self::Row> = &SECRETS;
     const LIMIT: i64 = limits::MAX_SECRETS;
 

@@ -3,16 +3,13 @@
 use super::body::{CreateStatusPage, convert_all};
 use super::{KIND, password};
 use crate::input::JsonBody;
-use crate::page::{ListQuery, Paged};
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Access, Context, Identity, Input, Kind, Listed, Resource, ResourceRequest, SourceFilter,
-    Stored, Writable,
+    Context, Identity, Input, Kind, Resource, ResourceRequest, SourceFilter, Stored, Writable,
 };
 use crate::{Problem, Timestamp as ApiTimestamp, limits, teams};
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::{PagePassword, StatusPage, renamed_components};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
@@ -24,7 +21,6 @@ use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 
 impl Resource for types::StatusPage {
-    type Id = StatusPageId;
     type Row = StoredPage;
 
     const KIND: &'static Kind = &KIND;
@@ -35,14 +31,6 @@ impl Resource for types::StatusPage {
 
     fn has_live_state(&self) -> bool {
         self.source.is_some() || !self.unknown_monitors.is_empty()
-    }
-
-    async fn load(
-        ctx: &mut Context<'_>,
-        id: Self::Id,
-        access: Access<'_>,
-    ) -> Result<Option<Self::Row>, Problem> {
-        ctx.load_row(Self::TABLE, id, access).await
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -88,17 +76,6 @@ impl Resource for types::StatusPage {
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         status_pages::delete(ctx.tx, ctx.organisation, row.id).await?;
         Ok(true)
-    }
-}
-
-impl Listed for types::StatusPage {
-    type Filter = SourceFilter;
-
-    async fn load_page(
-        ctx: &mut Context<'_>,
-        query: &ListQuery<Self::Filter>,
-    ) -> Result<Paged<Self::Row>, Problem> {
-        ctx.load_rows(Self::TABLE, &query.page, Vec::new()).await
     }
 }
 
@@ -149,6 +126,8 @@ impl Writable for types::StatusPage {
 }
 
 impl TableResource for types::StatusPage {
+    type Filter = SourceFilter;
+
     const TABLE: &'static Table<Self::Row> = &STATUS_PAGES;
     const LIMIT: i64 = limits::MAX_STATUS_PAGES;
 

@@ -84,7 +84,7 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
         email,
         role,
         teams: Vec::new(),
-        created_by: id,
+        created_by: id.into(),
         created_at: Timestamp::UNIX_EPOCH,
         expires_at: Timestamp::MAX,
     };

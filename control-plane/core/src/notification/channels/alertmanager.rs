@@ -92,13 +92,7 @@ impl Channel for AlertmanagerConfig {
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let secrets = [("config.token", &mut self.token), ("config.password", &mut self.password)];
         let secrets = secrets.into_iter().filter_map(|(field, text)| Some((field, text.as_mut()?)));
-        secrets
-            .map(|(field, text)| SecretText {
-                field: field.into(),
-                format: FieldFormat::Secret,
-                text,
-            })
-            .collect()
+        secrets.map(|(field, text)| SecretText::new(field, FieldFormat::Secret, text)).collect()
     }
 
     fn destination(&self) -> Option<&str> {

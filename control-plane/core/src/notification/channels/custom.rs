@@ -117,30 +117,17 @@ impl Channel for CustomConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        let mut secrets = vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::WebhookUrl,
-            text: &mut self.url,
-        }];
-        secrets.extend(self.headers.iter_mut().map(|(name, text)| SecretText {
-            field: format!("config.headers.{name}").into(),
-            format: FieldFormat::Secret,
-            text,
+        let mut secrets =
+            vec![SecretText::new("config.url", FieldFormat::WebhookUrl, &mut self.url)];
+        secrets.extend(self.headers.iter_mut().map(|(name, text)| {
+            SecretText::new(format!("config.headers.{name}"), FieldFormat::Secret, text)
         }));
 
         let form = FieldFormat::Text;
-        secrets.push(SecretText {
-            field: "config.body".into(),
-            format: form,
-            text: &mut self.body,
-        });
+        secrets.push(SecretText::new("config.body", form, &mut self.body));
         let resolved_body = self.resolved_body.iter_mut();
         let field = "config.resolved_body";
-        secrets.extend(resolved_body.map(|text| SecretText {
-            field: field.into(),
-            format: form,
-            text,
-        }));
+        secrets.extend(resolved_body.map(|text| SecretText::new(field, form, text)));
         secrets
     }
 

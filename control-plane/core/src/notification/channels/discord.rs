@@ -62,11 +62,7 @@ impl Channel for DiscordConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::SecretPathUrl,
-            text: &mut self.url,
-        }]
+        vec![SecretText::new("config.url", FieldFormat::SecretPathUrl, &mut self.url)]
     }
 
     fn destination(&self) -> Option<&str> {

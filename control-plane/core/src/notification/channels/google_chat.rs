@@ -5,7 +5,7 @@ use super::formatting::{
     escape_and_truncate, footer_text, format_chat_summary, format_lists, message_links,
 };
 use super::webhook::validate_url;
-use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use super::{Channel, KindInfo, SecretText};
 use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
 use crate::notification::{
     AttemptResult, Content, HttpRequest, HttpResponse, OutgoingMessage, Payload,
@@ -27,11 +27,9 @@ pub struct GoogleChatConfig {
 }
 
 impl GoogleChatConfig {
-    pub(super) const INFO: KindInfo = KindInfo {
-        example: r#"{"url": "https://chat.googleapis.com/v1/spaces/…/messages?key=…&token=…"}"#,
-        fields: &[("url", ConfigFieldType::Url)],
-        ..KindInfo::DEFAULT
-    };
+    pub(super) const INFO: KindInfo = KindInfo::url_only(
+        r#"{"url": "https://chat.googleapis.com/v1/spaces/…/messages?key=…&token=…"}"#,
+    );
 }
 
 impl Channel for GoogleChatConfig {
@@ -40,11 +38,7 @@ impl Channel for GoogleChatConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::SecretPathUrl,
-            text: &mut self.url,
-        }]
+        vec![SecretText::new("config.url", FieldFormat::SecretPathUrl, &mut self.url)]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -5,7 +5,7 @@ use super::formatting::{
     format_lists, message_links,
 };
 use super::webhook::validate_url;
-use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use super::{Channel, KindInfo, SecretText};
 use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
 use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
@@ -24,11 +24,8 @@ pub struct MattermostConfig {
 }
 
 impl MattermostConfig {
-    pub(super) const INFO: KindInfo = KindInfo {
-        example: r#"{"url": "https://mattermost.example.com/hooks/…"}"#,
-        fields: &[("url", ConfigFieldType::Url)],
-        ..KindInfo::DEFAULT
-    };
+    pub(super) const INFO: KindInfo =
+        KindInfo::url_only(r#"{"url": "https://mattermost.example.com/hooks/…"}"#);
 }
 
 impl Channel for MattermostConfig {
@@ -37,11 +34,7 @@ impl Channel for MattermostConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::SecretPathUrl,
-            text: &mut self.url,
-        }]
+        vec![SecretText::new("config.url", FieldFormat::SecretPathUrl, &mut self.url)]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -5,7 +5,8 @@
 //! 1. Create a module with its configuration type, and implement [`Channel`] for that type.
 //! 2. Add the type to `channels!`. The API, storage, secrets, sending and metrics need no changes.
 //! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
-//! 4. Document the kind in `docs/reference/channels.md`.
+//! 4. Add the kind's form fields and icon to the console.
+//! 5. Document the kind in `docs/reference/channels.md`.
 
 mod alertmanager;
 mod custom;
@@ -142,6 +143,12 @@ pub struct SecretText<'a> {
     pub text: &'a mut String,
 }
 
+impl<'a> SecretText<'a> {
+    fn new(field: impl Into<Cow<'static, str>>, format: FieldFormat, text: &'a mut String) -> Self {
+        Self { field: field.into(), format, text }
+    }
+}
+
 /// Static properties of a channel kind.
 #[derive(Debug, Clone, Copy)]
 pub struct KindInfo {
@@ -171,6 +178,11 @@ impl KindInfo {
         alerts_expire: false,
         max_connections: usize::MAX,
     };
+
+    /// Describes a kind whose only setting is a webhook URL.
+    const fn url_only(example: &'static str) -> Self {
+        Self { example, fields: &[("url", ConfigFieldType::Url)], ..Self::DEFAULT }
+    }
 }
 
 /// The type of a field in a channel's `config`.

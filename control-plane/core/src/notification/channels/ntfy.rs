@@ -66,17 +66,11 @@ impl Channel for NtfyConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        let mut secrets = vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::SecretPathUrl,
-            text: &mut self.url,
-        }];
+        let mut secrets =
+            vec![SecretText::new("config.url", FieldFormat::SecretPathUrl, &mut self.url)];
         let token = self.token.as_mut();
-        secrets.extend(token.map(|text| SecretText {
-            field: "config.token".into(),
-            format: FieldFormat::Secret,
-            text,
-        }));
+        secrets
+            .extend(token.map(|text| SecretText::new("config.token", FieldFormat::Secret, text)));
         secrets
     }
 

@@ -61,11 +61,7 @@ impl Channel for OpsgenieConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.api_key".into(),
-            format: FieldFormat::Secret,
-            text: &mut self.api_key,
-        }]
+        vec![SecretText::new("config.api_key", FieldFormat::Secret, &mut self.api_key)]
     }
 
     fn destination(&self) -> Option<&str> {

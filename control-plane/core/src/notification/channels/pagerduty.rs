@@ -62,7 +62,7 @@ impl Channel for PagerDutyConfig {
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let text = &mut self.routing_key;
-        vec![SecretText { field: "config.routing_key".into(), format: FieldFormat::Secret, text }]
+        vec![SecretText::new("config.routing_key", FieldFormat::Secret, text)]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -63,16 +63,8 @@ impl Channel for PushoverConfig {
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         vec![
-            SecretText {
-                field: "config.token".into(),
-                format: FieldFormat::Secret,
-                text: &mut self.token,
-            },
-            SecretText {
-                field: "config.user".into(),
-                format: FieldFormat::Secret,
-                text: &mut self.user,
-            },
+            SecretText::new("config.token", FieldFormat::Secret, &mut self.token),
+            SecretText::new("config.user", FieldFormat::Secret, &mut self.user),
         ]
     }
 

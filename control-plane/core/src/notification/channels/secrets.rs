@@ -7,6 +7,7 @@ use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::redaction::Redactor;
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 /// Separators used to split a secret URL or header, because a receiver may echo just one part of
 /// it.
@@ -88,6 +89,24 @@ pub fn restore_channel_secrets(
         );
     }
     Ok(restored_config)
+}
+
+impl ChannelConfig {
+    /// Returns `true` if a field contains other secrets than it did in `old`. Comparing the redacted
+    /// configurations only reveals secrets that were added or removed.
+    pub fn replaces_secret_of(&self, old: &Self) -> bool {
+        let old_secrets = secrets_by_field(old.clone());
+        secrets_by_field(self.clone())
+            .iter()
+            .any(|(field, values)| old_secrets.get(field).is_some_and(|old| old != values))
+    }
+}
+
+fn secrets_by_field(mut config: ChannelConfig) -> BTreeMap<Cow<'static, str>, Vec<String>> {
+    let fields = config.secrets().into_iter().map(|secret| {
+        (secret.field, Vec::from_iter(secret.format.secrets(secret.text).map(str::to_owned)))
+    });
+    fields.filter(|(_, values)| !values.is_empty()).collect()
 }
 
 /// Returns the first field that contains a redaction marker.

@@ -76,7 +76,7 @@ impl Channel for SlackConfig {
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
         let text = &mut self.token;
-        vec![SecretText { field: "config.token".into(), format: FieldFormat::Secret, text }]
+        vec![SecretText::new("config.token", FieldFormat::Secret, text)]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -7,7 +7,7 @@ use super::formatting::{
     escape_and_truncate, footer_text, format_chat_summary, format_lists, message_links, page_url,
 };
 use super::webhook::validate_url;
-use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use super::{Channel, KindInfo, SecretText};
 use crate::notification::limits::{
     MAX_SLACK_HEADER_CHARS, MAX_SLACK_SECTION_CHARS, MAX_SLACK_TEXT_CHARS,
 };
@@ -40,11 +40,8 @@ const KNOWN_ERRORS: [(&str, bool, &str); 8] = [
 ];
 
 impl SlackWebhookConfig {
-    pub(super) const INFO: KindInfo = KindInfo {
-        example: r#"{"url": "https://hooks.slack.com/services/…"}"#,
-        fields: &[("url", ConfigFieldType::Url)],
-        ..KindInfo::DEFAULT
-    };
+    pub(super) const INFO: KindInfo =
+        KindInfo::url_only(r#"{"url": "https://hooks.slack.com/services/…"}"#);
 }
 
 impl Channel for SlackWebhookConfig {
@@ -59,11 +56,7 @@ impl Channel for SlackWebhookConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::SecretPathUrl,
-            text: &mut self.url,
-        }]
+        vec![SecretText::new("config.url", FieldFormat::SecretPathUrl, &mut self.url)]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -5,7 +5,7 @@ use super::formatting::{
     Urgency, display_urgency, footer_text, format_chat_summary, format_lists, message_links,
 };
 use super::webhook::validate_url;
-use super::{Channel, ConfigFieldType, KindInfo, SecretText};
+use super::{Channel, KindInfo, SecretText};
 use crate::notification::limits::MAX_TEAMS_CARD_BYTES;
 use crate::notification::{AttemptResult, HttpRequest, HttpResponse, OutgoingMessage, Payload};
 use crate::secrets::FieldFormat;
@@ -24,11 +24,8 @@ pub struct TeamsConfig {
 }
 
 impl TeamsConfig {
-    pub(super) const INFO: KindInfo = KindInfo {
-        example: r#"{"url": "https://….environment.api.powerplatform.com/…"}"#,
-        fields: &[("url", ConfigFieldType::Url)],
-        ..KindInfo::DEFAULT
-    };
+    pub(super) const INFO: KindInfo =
+        KindInfo::url_only(r#"{"url": "https://….environment.api.powerplatform.com/…"}"#);
 }
 
 impl Channel for TeamsConfig {
@@ -48,11 +45,7 @@ impl Channel for TeamsConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::SecretPathUrl,
-            text: &mut self.url,
-        }]
+        vec![SecretText::new("config.url", FieldFormat::SecretPathUrl, &mut self.url)]
     }
 
     fn destination(&self) -> Option<&str> {

@@ -111,11 +111,7 @@ impl Channel for TwilioConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.token".into(),
-            format: FieldFormat::Secret,
-            text: &mut self.token,
-        }]
+        vec![SecretText::new("config.token", FieldFormat::Secret, &mut self.token)]
     }
 
     fn destination(&self) -> Option<&str> {

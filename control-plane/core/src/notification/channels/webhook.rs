@@ -45,11 +45,7 @@ impl Channel for WebhookConfig {
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        vec![SecretText {
-            field: "config.url".into(),
-            format: FieldFormat::WebhookUrl,
-            text: &mut self.url,
-        }]
+        vec![SecretText::new("config.url", FieldFormat::WebhookUrl, &mut self.url)]
     }
 
     fn destination(&self) -> Option<&str> {

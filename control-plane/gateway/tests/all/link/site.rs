@@ -6,7 +6,7 @@ use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
+use hyperverge_control_core::ids::{ActorId, EnrollmentTokenId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_gateway::link::{self, Gateway, SubmitFn};
 use hyperverge_control_services::shared::Shared;
@@ -108,7 +108,7 @@ impl TestGateway {
             id,
             secret_hash: secret_hash(&secret).to_vec(),
             region_id: stored_region.id,
-            created_by: UserId::from_uuid(id.as_uuid()),
+            created_by: ActorId::from_uuid(id.as_uuid()),
             created_at: now,
             expires_at: now + lifetime,
             is_ephemeral: false,

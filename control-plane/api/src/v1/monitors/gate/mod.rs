@@ -90,7 +90,7 @@ pub(super) async fn test(
         let test_run = NewTrial {
             organisation_id: organisation,
             id: clock::new_id(),
-            requested_by: caller.user,
+            requested_by: caller.actor,
             requested_at: now,
             expires_at: now + to_time_delta(TEST_QUEUE_TIMEOUT),
             target_host: spec.target_host(),
