@@ -113,7 +113,7 @@ class AlertReceivers:
                 label_sets = [
                     alert["labels"] for alert in self.alertmanager.call("GET", "/api/v2/alerts")
                 ]
-                firing = {
+                firing_severities = {
                     ("alertmanager", labels.get("owner", ""), labels["incident"]): labels[
                         "severity"
                     ]
@@ -121,7 +121,7 @@ class AlertReceivers:
                 }
                 for alert in self.open_alerts():
                     key = (alert.service, alert.team, alert.key)
-                    if alert.service == "alertmanager" and key not in firing:
+                    if alert.service == "alertmanager" and key not in firing_severities:
                         self.resolve(key)
-                for key, severity in firing.items():
+                for key, severity in firing_severities.items():
                     self.trigger(key, severity == "critical")

@@ -15,7 +15,7 @@ from .clock import wait_for
 from .installation import Installation
 from .limits import START_TIMEOUT
 
-ROTEL = Path(sysconfig.get_path("platlib")) / "rotel" / "rotel-agent"
+ROTEL_BINARY = Path(sysconfig.get_path("platlib")) / "rotel" / "rotel-agent"
 
 
 @dataclass(frozen=True)
@@ -46,9 +46,13 @@ class Collector:
         }
         # rotel is linked to libpython, which pyenv and conda install outside the loader's search
         # path.
-        rotel = ["env", f"LD_LIBRARY_PATH={sysconfig.get_config_var('LIBDIR')}", str(ROTEL)]
+        rotel_command = [
+            "env",
+            f"LD_LIBRARY_PATH={sysconfig.get_config_var('LIBDIR')}",
+            str(ROTEL_BINARY),
+        ]
         installation.spawn(
-            [*rotel, "start", *(f"--{name}={value}" for name, value in options.items())],
+            [*rotel_command, "start", *(f"--{name}={value}" for name, value in options.items())],
             "rotel.log",
         )
         wait_for("rotel", lambda: is_listening(address), START_TIMEOUT)

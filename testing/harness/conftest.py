@@ -11,7 +11,7 @@ import pytest
 
 from .process_group import run_in_process_group
 
-UNSHARE = ("unshare", "--user", "--map-root-user", "--net", "--mount")
+UNSHARE_COMMAND = ("unshare", "--user", "--map-root-user", "--net", "--mount")
 
 
 @dataclass(frozen=True)
@@ -40,15 +40,17 @@ def pytest_configure() -> None:
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Orders and shards the tests that remain after `-k` and `-m`."""
-    selected = sorted(items, key=lambda item: not item.get_closest_marker("slow"))
+    selected_tests = sorted(items, key=lambda item: not item.get_closest_marker("slow"))
     if "HYPERVERGE_TEST_CAMPAIGN" not in os.environ:
-        selected = [item for item in selected if not item.get_closest_marker("campaign")]
+        selected_tests = [
+            item for item in selected_tests if not item.get_closest_marker("campaign")
+        ]
 
     shard: Shard = config.getoption("part")
-    selected = selected[shard.number - 1 :: shard.count]
+    selected_tests = selected_tests[shard.number - 1 :: shard.count]
 
-    config.hook.pytest_deselected(items=[item for item in items if item not in selected])
-    items[:] = selected
+    config.hook.pytest_deselected(items=[item for item in items if item not in selected_tests])
+    items[:] = selected_tests
 
 
 @pytest.fixture(autouse=True)
@@ -62,6 +64,6 @@ def isolate_namespace_test(request: pytest.FixtureRequest, monkeypatch: pytest.M
         return
 
     options = ["--inside-namespace", "--quiet", "--capture=no"]
-    command = [*UNSHARE, sys.executable, "-m", "pytest", *options, test.nodeid]
+    command = [*UNSHARE_COMMAND, sys.executable, "-m", "pytest", *options, test.nodeid]
     run_child = partial(run_in_process_group, command, request.config.rootpath)
     monkeypatch.setattr(test, "runtest", run_child)

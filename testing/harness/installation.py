@@ -102,8 +102,15 @@ class Installation:
             "link.listen": address,
         }
         config = self.directory / f"control-plane-{split_address(address)[1]}.toml"
-        merged = {**listeners, "link.advertise": [address], **self.settings, **(settings or {})}
-        control_plane = ControlPlane(self.bin_dir / "hyperverge-control-plane", config, merged)
+        merged_settings = {
+            **listeners,
+            "link.advertise": [address],
+            **self.settings,
+            **(settings or {}),
+        }
+        control_plane = ControlPlane(
+            self.bin_dir / "hyperverge-control-plane", config, merged_settings
+        )
         self.cleanup.callback(control_plane.stop, kill=True)
         return control_plane
 
@@ -117,10 +124,10 @@ class Installation:
         """Configures an agent, without enrolling or starting it."""
         number = next(self.agent_numbers)
         state_dir = self.directory / f"agent-{number}"
-        listen = free_address(f"{self.network}.0.{2 + number % 250}")
+        listen_address = free_address(f"{self.network}.0.{2 + number % 250}")
         defaults = {
             "state_dir": str(state_dir),
-            "server.listen": listen,
+            "server.listen": listen_address,
             "egress.allow": self.settings["egress.allow"],
         }
         agent = Agent(
@@ -205,11 +212,11 @@ def new_installation(
     """
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
-        database = (
+        database_settings = (
             {"database.url": stack.enter_context(scratch_database(postgres))} if postgres else {}
         )
         installation = stack.enter_context(
-            closing(Installation(bin_dir, directory, {**settings, **database}))
+            closing(Installation(bin_dir, directory, {**settings, **database_settings}))
         )
         installation.open()
         yield installation

@@ -66,8 +66,8 @@ class Incident:
 
     def describe(self, origin: float) -> str:
         state = "resolved" if self.is_resolved else "open"
-        grouped = ", in a group" if self.group else ""
-        return f"{self.span.describe(origin)}: {self.verdict}, {state}{grouped}, {self.id}: {self.summary}"
+        group_suffix = ", in a group" if self.group else ""
+        return f"{self.span.describe(origin)}: {self.verdict}, {state}{group_suffix}, {self.id}: {self.summary}"
 
 
 @dataclass(frozen=True)

@@ -10,8 +10,8 @@ from .process_group import run_in_process_group
 
 BIN_DIR = os.environ["HYPERVERGE_TEST_BIN_DIR"]
 TESTING_DIR = Path(__file__).resolve().parents[1]
-# Generates every kind of outage, including outages that start, end or lie entirely within the
-# control plane's downtime.
+# This seed generates every kind of outage, including each kind of overlap with control plane
+# downtime.
 TIMELINE_SEED = 86
 
 

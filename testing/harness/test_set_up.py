@@ -71,8 +71,8 @@ class SetUpTest(unittest.TestCase):
                 (self.checkout / name).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(REPO_ROOT / name, self.checkout / name)
 
-    def hide(self, *bin_dir: str) -> None:
-        for program in bin_dir:
+    def hide(self, *programs: str) -> None:
+        for program in programs:
             (self.bin / program).unlink(missing_ok=True)
 
     def fake(self, program: str, script: str) -> None:
@@ -82,12 +82,15 @@ class SetUpTest(unittest.TestCase):
 
     def shell(self, script: str, status: int = 0) -> str:
         """Runs a script in the checkout, checks its exit status, and returns its output."""
-        inherited = {
+        inherited_variables = {
             name: value
             for name, value in os.environ.items()
             if name not in ("RUSTC", "MAKEFLAGS", "MAKELEVEL")
         }
-        environment = inherited | {"PATH": str(self.bin), "CARGO_HOME": str(self.scratch / "cargo")}
+        environment = inherited_variables | {
+            "PATH": str(self.bin),
+            "CARGO_HOME": str(self.scratch / "cargo"),
+        }
         result = subprocess.run(
             ["bash", "-ec", script],
             cwd=self.checkout,
@@ -173,7 +176,7 @@ class SetUpTest(unittest.TestCase):
         # Without Python, the check fails exactly when Node would have to be downloaded.
         self.hide("python3")
         self.fake("npm", "echo 10.9.0")
-        statuses = {
+        exit_code_by_version = {
             "18.20.4": 1,
             "20.9.0": 1,
             "20.19.0": 0,
@@ -183,7 +186,7 @@ class SetUpTest(unittest.TestCase):
             "24.0.0": 0,
         }
 
-        for version, status in statuses.items():
+        for version, status in exit_code_by_version.items():
             with self.subTest(version):
                 self.fake("node", f"echo v{version}")
                 self.shell("scripts/set-up --check node", status)
@@ -224,13 +227,13 @@ class SetUpTest(unittest.TestCase):
     def test_each_package_format_builds_only_its_own_tool(self) -> None:
         self.fake("dpkg-shlibdeps", "true")
         self.fake("cargo", 'echo "cargo $*"; [ "$1" = install ]')
-        for target, needed, unneeded in (
+        for target, required_tool, unused_tool in (
             ("deb", "cargo-deb", "cargo-generate-rpm"),
             ("rpm", "cargo-generate-rpm", "cargo-deb"),
         ):
             output = self.shell(f"make {target} PREBUILT_CONSOLE=1", status=2)
-            self.assertIn(f"{needed}@", output)
-            self.assertNotIn(unneeded, output)
+            self.assertIn(f"{required_tool}@", output)
+            self.assertNotIn(unused_tool, output)
             self.assertIn("cargo build", output)
 
     def test_deb_reports_missing_dpkg_dev_before_compiling(self) -> None:

@@ -24,7 +24,7 @@ const FORMAT_OPTIONS: Intl.DateTimeFormatOptions = {
   timeZoneName: "short",
 };
 
-/** Each locale only knows the zone abbreviations of its own part of the world. */
+/** Several locales are tried, because each locale only abbreviates its local time zones. */
 const ZONE_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
 
 /** Keyed by locale and time zone, because creating a formatter is slow. */

@@ -52,7 +52,7 @@ export const listOperations = ({ paths }) =>
 
 /** Returns the request fields that have neither a form control nor a documented exception. */
 export function uncoveredFields(document, callersByOperation, controls, fieldsWrittenBy) {
-  const missing = new Set();
+  const missingFields = new Set();
 
   const walk = (schema, name, control) => {
     if (schema.$ref) {
@@ -81,7 +81,7 @@ export function uncoveredFields(document, callersByOperation, controls, fieldsWr
         continue;
       }
       if (!control.in.some((file) => fieldsWrittenBy(file).includes(field))) {
-        missing.add(`${name}.${field}`);
+        missingFields.add(`${name}.${field}`);
       }
       walk(subschema, name, control);
     }
@@ -94,5 +94,5 @@ export function uncoveredFields(document, callersByOperation, controls, fieldsWr
     }
   }
 
-  return [...missing];
+  return [...missingFields];
 }

@@ -58,9 +58,9 @@ test("each writable field has a control or a reason", () => {
 });
 
 test("a new nested field is reported", () => {
-  const extended = structuredClone(document);
-  extended.components.schemas.EscalationStep.properties.repeat = { type: "boolean" };
-  assert.ok(findUncoveredFields(extended).includes("EscalationStep.repeat"));
+  const extendedDocument = structuredClone(document);
+  extendedDocument.components.schemas.EscalationStep.properties.repeat = { type: "boolean" };
+  assert.ok(findUncoveredFields(extendedDocument).includes("EscalationStep.repeat"));
 });
 
 test("coverage exceptions are not stale", () => {

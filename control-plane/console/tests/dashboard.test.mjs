@@ -67,9 +67,9 @@ test("overall status is up only if all data is available and healthy", () => {
 });
 
 test("idle or loading regions are unknown, and idle regions do not affect status", () => {
-  const idle = makeRegions({ items: [makeMonitor("a", 10, null)] });
+  const idleRegions = makeRegions({ items: [makeMonitor("a", 10, null)] });
   assert.deepEqual(
-    [idle, makeRegions({ isComplete: false })].map((summaries) =>
+    [idleRegions, makeRegions({ isComplete: false })].map((summaries) =>
       summaries.map(({ state }) => state),
     ),
     [
@@ -77,7 +77,7 @@ test("idle or loading regions are unknown, and idle regions do not affect status
       ["unknown", "unknown"],
     ],
   );
-  assert.equal(overallStatus(COUNTS, idle, true).state, "up");
+  assert.equal(overallStatus(COUNTS, idleRegions, true).state, "up");
 });
 
 test("outages are listed before warnings, even before their incidents load", () => {
@@ -263,7 +263,11 @@ test("a monitor has no data if all of its regions are offline", () => {
     monitors: 1,
   });
 
-  const offline = offlineRegions([offlineAgent("eu"), offlineAgent("us"), { region: "us" }]);
+  const lastHeartbeatByRegion = offlineRegions([
+    offlineAgent("eu"),
+    offlineAgent("us"),
+    { region: "us" },
+  ]);
   const items = [
     makeMonitor("alone", 5, null),
     makeMonitor("both", 5, 5),
@@ -271,7 +275,7 @@ test("a monitor has no data if all of its regions are offline", () => {
   ].map((monitor) => [monitor.id, { ...monitor, verdict: "up" }]);
   const board = markOfflineMonitors(
     { regions: ["eu", "us"], counts: { ...COUNTS, up: 3 }, items: new Map(items) },
-    offline,
+    lastHeartbeatByRegion,
   );
 
   assert.deepEqual(
@@ -290,7 +294,7 @@ test("a monitor has no data if all of its regions are offline", () => {
     ["us", "up"],
   ].map(([region, state]) => ({ region, state }));
   assert.deepEqual(
-    markOfflineStats(stats, offline).map(({ state }) => state),
+    markOfflineStats(stats, lastHeartbeatByRegion).map(({ state }) => state),
     ["unknown", "down", "up"],
   );
 });

@@ -4,10 +4,10 @@ import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const load = async (file) => (await runnerImport(`./src/${file}.ts`)).module;
+const importModule = async (file) => (await runnerImport(`./src/${file}.ts`)).module;
 
 const [{ renderPage }, { manualPath }, { HELP_LINKS, helpPath }] = await Promise.all(
-  ["manual/render", "manual/path", "manual/help"].map(load),
+  ["manual/render", "manual/path", "manual/help"].map(importModule),
 );
 
 const DOCS_DIR = "../../docs";

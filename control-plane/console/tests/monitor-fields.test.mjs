@@ -59,11 +59,11 @@ test("each control has a field", () => {
 
 test("every enum value is selectable", () => {
   for (const { path, enumValues } of API_FIELDS) {
-    const offered = CONTROLS.filter((control) => control.path === path).flatMap(
+    const offeredChoices = CONTROLS.filter((control) => control.path === path).flatMap(
       (control) => control.enumValues,
     );
     assert.deepEqual(
-      enumValues.filter((value) => !offered.includes(value)),
+      enumValues.filter((value) => !offeredChoices.includes(value)),
       [],
       path,
     );

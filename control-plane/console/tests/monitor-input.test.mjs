@@ -2,13 +2,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const load = async (name) => (await runnerImport(`./src/monitor-form/${name}.ts`)).module;
-const { uniqueName, suggestedName, normaliseTarget, withBody } = await load("normalise");
-const { applyConnectionString } = await load("connection-string");
-const { withDefaultLabelValue } = await load("../parts/picker-input");
-const { timeoutExceedsInterval, excludeHeartbeats } = await load("../dashboard/bulk-interval");
-const { parseInput, formatInput } = await load("text");
-const { bodyValues, detailValues } = await load("response-values");
+const importFormModule = async (name) =>
+  (await runnerImport(`./src/monitor-form/${name}.ts`)).module;
+const { uniqueName, suggestedName, normaliseTarget, withBody } =
+  await importFormModule("normalise");
+const { applyConnectionString } = await importFormModule("connection-string");
+const { withDefaultLabelValue } = await importFormModule("../parts/picker-input");
+const { timeoutExceedsInterval, excludeHeartbeats } = await importFormModule(
+  "../dashboard/bulk-interval",
+);
+const { parseInput, formatInput } = await importFormModule("text");
+const { bodyValues, detailValues } = await importFormModule("response-values");
 
 test("target normalisation adds a missing scheme or port and is idempotent", () => {
   for (const [kind, input, expected] of [

@@ -7,7 +7,7 @@ const { parseSetupCode } = (await runnerImport("./src/onboarding/setup-code.ts")
 
 test("only valid IP addresses and CIDR ranges are accepted", () => {
   const networks = ["10.0.0.7", "10.0.0.0/8", "::1", "fd00::/8", "::ffff:10.0.0.7", "fd00::1/128"];
-  const invalid = [
+  const invalidInputs = [
     "",
     "10.0.0",
     "10.0.0.7.",
@@ -25,14 +25,16 @@ test("only valid IP addresses and CIDR ranges are accepted", () => {
     "::1]/[",
   ];
 
-  assert.deepEqual([...networks, ...invalid].filter(isIpOrCidr), networks);
+  assert.deepEqual([...networks, ...invalidInputs].filter(isIpOrCidr), networks);
 });
 
 test("a blocked destination is shown only if it is safe in a command", () => {
-  const safe = ["10.0.0.7", "fd00::7", "db.internal"];
+  const safeDestinations = ["10.0.0.7", "fd00::7", "db.internal"];
   assert.deepEqual(
-    [...safe, null, "", "$(id)", "-x", "a b", "db\n", "***.internal"].filter(safeDestination),
-    safe,
+    [...safeDestinations, null, "", "$(id)", "-x", "a b", "db\n", "***.internal"].filter(
+      safeDestination,
+    ),
+    safeDestinations,
   );
 });
 

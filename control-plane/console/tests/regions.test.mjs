@@ -100,11 +100,13 @@ test("a shown quantile is within 0.5 % of its value", () => {
 });
 
 test("a region without checks or successes is never graded as usual", () => {
-  const empty = makeStats("a", { checks: 0 });
-  const failing = makeStats("b", { failed: 100, availability: 0, p50: null, change: null });
+  const emptyStats = makeStats("a", { checks: 0 });
+  const failingStats = makeStats("b", { failed: 100, availability: 0, p50: null, change: null });
   for (const metric of ["change", "availability", "p50"]) {
     assert.deepEqual(
-      [empty, failing].map((stats) => gradeRegion(stats, [empty, failing], metric).grade),
+      [emptyStats, failingStats].map(
+        (stats) => gradeRegion(stats, [emptyStats, failingStats], metric).grade,
+      ),
       ["none", "severe"],
     );
   }
@@ -125,43 +127,45 @@ test("a quantile is graded against the other region when there are only two", ()
 });
 
 test("latency within the baseline is normal, and a slow region is most anomalous", () => {
-  const healthy = makeStats("a", { p50: 3, change: 3, band: { usual: 1, limit: 26 } });
-  const slow = makeStats("b", { change: 2, slowdowns: [{}] });
+  const healthyStats = makeStats("a", { p50: 3, change: 3, band: { usual: 1, limit: 26 } });
+  const slowStats = makeStats("b", { change: 2, slowdowns: [{}] });
 
   assert.deepEqual(
-    [healthy, slow].map((stats) => gradeRegion(stats, [healthy, slow], "change").grade),
+    [healthyStats, slowStats].map(
+      (stats) => gradeRegion(stats, [healthyStats, slowStats], "change").grade,
+    ),
     ["usual", "notable"],
   );
-  assert.equal(mostAnomalousRegion([healthy, slow]), slow);
+  assert.equal(mostAnomalousRegion([healthyStats, slowStats]), slowStats);
 });
 
 test("an ongoing slowdown takes precedence over a worse past slowdown", () => {
-  const ended = {
+  const endedSlowdown = {
     started_at: new Date(0).toISOString(),
     ended_at: new Date(300_000).toISOString(),
     usual: 80,
     observed: 800,
   };
 
-  const [recovered, slowAgain] = [
-    [ended],
-    [{ started_at: new Date(400_000).toISOString(), usual: 80, observed: 160 }, ended],
+  const [recoveredStats, slowAgainStats] = [
+    [endedSlowdown],
+    [{ started_at: new Date(400_000).toISOString(), usual: 80, observed: 160 }, endedSlowdown],
   ].map((slowdowns) => makeStats("a", { state: "up", change: 10, slowdowns }));
 
   assert.deepEqual(
-    [recovered, slowAgain].map((stats) => gradeRegion(stats, [stats], "change")),
+    [recoveredStats, slowAgainStats].map((stats) => gradeRegion(stats, [stats], "change")),
     [
       { grade: "past", text: "10×" },
       { grade: "notable", text: "2.0×" },
     ],
   );
   assert.deepEqual(
-    [recovered, slowAgain, { ...recovered, state: "down" }].map(
+    [recoveredStats, slowAgainStats, { ...recoveredStats, state: "down" }].map(
       (stats) => currentProblem(stats)?.text,
     ),
     [undefined, "Slow now", "Down now"],
   );
-  assert.match(describeSlowdown(recovered, NOW), /^for 5m, ended \d/);
+  assert.match(describeSlowdown(recoveredStats, NOW), /^for 5m, ended \d/);
 });
 
 test("a value is an outlier only if at least half of the regions share another", () => {
@@ -195,13 +199,13 @@ test("time ranges are parsed from the URL, with a fallback for invalid input", (
 });
 
 test("chart scales fit all values and become logarithmic for wide ranges", () => {
-  const scale = (durations, kind) =>
+  const makeScale = (durations, kind) =>
     createScale({ from: 0, stepMs: 5000, steps: 10 }, durations, kind);
 
-  assert.deepEqual(scale([80, null, 2600], "lines").yTicks, [30, 100, 300, 1000, 3000]);
-  assert.equal(scale([80, 2600], "areas").yTicks[0], 0);
+  assert.deepEqual(makeScale([80, null, 2600], "lines").yTicks, [30, 100, 300, 1000, 3000]);
+  assert.equal(makeScale([80, 2600], "areas").yTicks[0], 0);
   for (let ms = 0.02; ms < 60_000; ms *= 1.07) {
-    for (const { yTicks, y } of [scale([ms], "areas"), scale([0.01, ms], "lines")]) {
+    for (const { yTicks, y } of [makeScale([ms], "areas"), makeScale([0.01, ms], "lines")]) {
       assert.ok(yTicks.at(-1) >= ms && y(ms) < VIEWBOX_SIZE, `${ms} ms in ${yTicks}`);
     }
   }
@@ -224,16 +228,16 @@ test("a flapping incident is neither red nor green while its monitor is up", () 
 });
 
 test("decision reasons omit the vote count", () => {
-  const arithmetic = "0 of 3 regions down; the quorum is 2";
-  const reasons = [arithmetic, `the verdict is up: ${arithmetic}`, "it did not get worse"];
+  const voteSummary = "0 of 3 regions down; the quorum is 2";
+  const reasons = [voteSummary, `the verdict is up: ${voteSummary}`, "it did not get worse"];
 
-  assert.deepEqual(decisionReasons({ reasons, vote: { arithmetic } }), [
+  assert.deepEqual(decisionReasons({ reasons, vote: { arithmetic: voteSummary } }), [
     "The verdict is up.",
     "It did not get worse.",
   ]);
   assert.deepEqual(
-    decisionReasons({ reasons: [`up (${arithmetic}) again`], vote: { arithmetic } }),
-    [`Up (${arithmetic}) again.`],
+    decisionReasons({ reasons: [`up (${voteSummary}) again`], vote: { arithmetic: voteSummary } }),
+    [`Up (${voteSummary}) again.`],
   );
 });
 

@@ -8,18 +8,18 @@ const { pageEntries } = (await runnerImport("./src/search/pages.ts")).module;
 const { MONITOR_SETTINGS, settingEntries } = (await runnerImport("./src/search/settings.ts"))
   .module;
 
-const entry = (kind, name, overrides) => ({ kind, name, to: `${kind} ${name}`, ...overrides });
+const makeEntry = (kind, name, overrides) => ({ kind, name, to: `${kind} ${name}`, ...overrides });
 
 const search = (entries, text) =>
   rankEntries(entries.map(indexEntry), text).results.map(({ to }) => to);
 
 test("exact matches rank above prefix, word and substring matches", () => {
   const entries = [
-    entry("Monitor", "shops"),
-    entry("Monitor", "eu-ops"),
-    entry("Monitor", "ops-api", { state: "down" }),
-    entry("API token", "Ops"),
-    entry("Monitor", "web"),
+    makeEntry("Monitor", "shops"),
+    makeEntry("Monitor", "eu-ops"),
+    makeEntry("Monitor", "ops-api", { state: "down" }),
+    makeEntry("API token", "Ops"),
+    makeEntry("Monitor", "web"),
   ];
   assert.deepEqual(search(entries, "ops"), [
     "API token Ops",
@@ -31,8 +31,8 @@ test("exact matches rank above prefix, word and substring matches", () => {
 
 test("a monitor is found by its title and by its name, in any spelling", () => {
   const entries = [
-    entry("Monitor", "Orders (new)"),
-    entry("Monitor", "Order service", { aliases: ["orders-api"] }),
+    makeEntry("Monitor", "Orders (new)"),
+    makeEntry("Monitor", "Order service", { aliases: ["orders-api"] }),
   ];
   for (const text of ["Orders API", "order service", "api orders"]) {
     assert.deepEqual(search(entries, text), ["Monitor Order service"], text);
@@ -40,17 +40,21 @@ test("a monitor is found by its title and by its name, in any spelling", () => {
 });
 
 test("a resource kind narrows a query but does not match on its own", () => {
-  const entries = [entry("Channel", "ops"), entry("Route", "ops"), entry("Route", "web")];
+  const entries = [
+    makeEntry("Channel", "ops"),
+    makeEntry("Route", "ops"),
+    makeEntry("Route", "web"),
+  ];
   assert.deepEqual(search(entries, "route ops"), ["Route ops"]);
   assert.deepEqual(search(entries, "route"), []);
 });
 
 test("many matching monitors do not crowd out other results", () => {
   const monitors = Array.from({ length: 10_000 }, (_, number) =>
-    entry("Monitor", `shop-${number}`),
+    makeEntry("Monitor", `shop-${number}`),
   );
   const { results, hiddenCount } = rankEntries(
-    [entry("Manual", "Shop"), ...monitors, entry("Channel", "the shop")].map(indexEntry),
+    [makeEntry("Manual", "Shop"), ...monitors, makeEntry("Channel", "the shop")].map(indexEntry),
     "shop",
   );
 
@@ -63,11 +67,11 @@ test("many matching monitors do not crowd out other results", () => {
 
 test("manual results rank by title, then heading, then word frequency", () => {
   const entries = [
-    entry("Manual", "Install", { topics: "package agent" }),
-    entry("Manual", "Regions", { topics: "agent package" }),
-    entry("Manual", "Agent", { isSection: true, note: "Metrics" }),
-    entry("Manual", "Run agents"),
-    entry("Manual", "Drain", { isSection: true, note: "Run agents" }),
+    makeEntry("Manual", "Install", { topics: "package agent" }),
+    makeEntry("Manual", "Regions", { topics: "agent package" }),
+    makeEntry("Manual", "Agent", { isSection: true, note: "Metrics" }),
+    makeEntry("Manual", "Run agents"),
+    makeEntry("Manual", "Drain", { isSection: true, note: "Run agents" }),
   ];
   assert.deepEqual(search(entries, "agent"), [
     "Manual Run agents",
@@ -78,7 +82,7 @@ test("manual results rank by title, then heading, then word frequency", () => {
 });
 
 test("keywords find their pages", () => {
-  const pages = {
+  const pathByKeyword = {
     alert: "/notifications",
     Slack: "/notifications",
     invite: "/settings?part=people",
@@ -87,7 +91,7 @@ test("keywords find their pages", () => {
     SLO: "/objectives",
     mute: "/maintenance",
   };
-  for (const [word, to] of Object.entries(pages)) {
+  for (const [word, to] of Object.entries(pathByKeyword)) {
     assert.equal(
       search(
         pageEntries(() => true),
@@ -111,7 +115,7 @@ test("admin pages are hidden from viewers", () => {
 
 test("features are found by their usual names", () => {
   const entries = [...pageEntries(() => true), ...settingEntries(() => true)];
-  const destinations = {
+  const pathSuffixByQuery = {
     retries: "policy.fail_after",
     ssl: "warn.certificate_share",
     mTLS: "tls.certificate",
@@ -124,7 +128,7 @@ test("features are found by their usual names", () => {
     "2fa": "#two-factor",
     "dark mode": "#display",
   };
-  for (const [text, suffix] of Object.entries(destinations)) {
+  for (const [text, suffix] of Object.entries(pathSuffixByQuery)) {
     assert.ok(search(entries, text)[0]?.endsWith(suffix), `${text}: ${search(entries, text)}`);
   }
 });

@@ -41,12 +41,15 @@ test("uptime is hidden and loaded again after a verdict changes", () => {
     [hasSameVerdict(lastRequest, upMonitor), needsRefresh(lastRequest, upMonitor, 2000)],
     [true, false],
   );
-  for (const changed of [
+  for (const changedMonitor of [
     { ...upMonitor, verdict: "down" },
     { ...upMonitor, since: timestamp(1) },
   ]) {
     assert.deepEqual(
-      [hasSameVerdict(lastRequest, changed), needsRefresh(lastRequest, changed, 2000)],
+      [
+        hasSameVerdict(lastRequest, changedMonitor),
+        needsRefresh(lastRequest, changedMonitor, 2000),
+      ],
       [false, true],
     );
   }

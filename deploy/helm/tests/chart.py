@@ -57,7 +57,9 @@ def env_vars(container):
 
 def documented_values():
     """Returns every example values file in the documentation."""
-    pages = (ROOT / "docs/operations/kubernetes.md").read_text() + (CHART / "README.md").read_text()
+    docs_text = (ROOT / "docs/operations/kubernetes.md").read_text() + (
+        CHART / "README.md"
+    ).read_text()
     guide = (ROOT / "docs/guides/discovery.md").read_text()
-    discovery = re.findall(r"```yaml\n(# values.yaml.*?)```", guide, re.DOTALL)
-    return re.findall(r"```yaml\n(.*?)```", pages, re.DOTALL) + discovery
+    discovery_examples = re.findall(r"```yaml\n(# values.yaml.*?)```", guide, re.DOTALL)
+    return re.findall(r"```yaml\n(.*?)```", docs_text, re.DOTALL) + discovery_examples

@@ -40,9 +40,12 @@ class Discovery(unittest.TestCase):
         )
 
     def test_template_is_mounted_verbatim_and_changes_restart_the_pod(self):
-        first = render_with_discovery("template: { name: '{{target.name}}-a' }")
-        second = render_with_discovery("template: 'name: \"{{target.name}}-b\"'")
-        for objects, name in ((first, "{{target.name}}-a"), (second, "{{target.name}}-b")):
+        first_objects = render_with_discovery("template: { name: '{{target.name}}-a' }")
+        second_objects = render_with_discovery("template: 'name: \"{{target.name}}-b\"'")
+        for objects, name in (
+            (first_objects, "{{target.name}}-a"),
+            (second_objects, "{{target.name}}-b"),
+        ):
             self.assertEqual(
                 yaml.safe_load(objects["ConfigMap/hv-discovery"]["data"]["template.yaml"]),
                 {"name": name},
@@ -53,8 +56,8 @@ class Discovery(unittest.TestCase):
             )
 
         self.assertNotEqual(
-            first[DISCOVERY_DEPLOYMENT]["spec"]["template"],
-            second[DISCOVERY_DEPLOYMENT]["spec"]["template"],
+            first_objects[DISCOVERY_DEPLOYMENT]["spec"]["template"],
+            second_objects[DISCOVERY_DEPLOYMENT]["spec"]["template"],
         )
 
     def test_pod_can_use_an_external_control_plane(self):

@@ -70,10 +70,12 @@ class Network(unittest.TestCase):
         )
 
     def test_routes_claim_only_the_path_in_the_public_url(self):
-        routes = (
+        routing_values = (
             "ingress: { enabled: true }, httpRoute: { enabled: true, parentRefs: [{ name: a }] }"
         )
-        objects = render(f"controlPlane: {{ publicUrl: 'https://a.example/mon/', {routes} }}")
+        objects = render(
+            f"controlPlane: {{ publicUrl: 'https://a.example/mon/', {routing_values} }}"
+        )
         paths = objects["Ingress/hv-control-plane"]["spec"]["rules"][0]["http"]["paths"]
         self.assertEqual([path["path"] for path in paths], ["/mon/metrics", "/mon"])
         rules = objects["HTTPRoute/hv-control-plane"]["spec"]["rules"]
@@ -82,14 +84,15 @@ class Network(unittest.TestCase):
         )
 
     def test_ping_group_range_covers_the_agent_group(self):
-        for fixed, groups in (("true", "65532 65532"), ("false", "0 2147483647")):
-            agent = render(f"{AGENT_VALUES}fixedIds: {fixed}")["StatefulSet/hv-agent-eu"]
+        for has_fixed_ids, group_range in (("true", "65532 65532"), ("false", "0 2147483647")):
+            agent = render(f"{AGENT_VALUES}fixedIds: {has_fixed_ids}")["StatefulSet/hv-agent-eu"]
             self.assertEqual(
-                agent["spec"]["template"]["spec"]["securityContext"]["sysctls"][0]["value"], groups
+                agent["spec"]["template"]["spec"]["securityContext"]["sysctls"][0]["value"],
+                group_range,
             )
 
     def test_ingress_routes_metrics_to_an_empty_service(self):
-        for metrics, hidden in (("false", {"/metrics": "hv-nowhere"}), ("true", {})):
+        for metrics, hidden_paths in (("false", {"/metrics": "hv-nowhere"}), ("true", {})):
             objects = render(
                 AGENT_VALUES
                 + f"controlPlane: {{ ingress: {{ enabled: true, host: a.example, metrics: "
@@ -99,11 +102,11 @@ class Network(unittest.TestCase):
             self.assertEqual({path["pathType"] for path in paths}, {"Prefix"})
 
             services = {path["path"]: path["backend"]["service"]["name"] for path in paths}
-            self.assertEqual(services, {"/": "hv-control-plane", **hidden})
+            self.assertEqual(services, {"/": "hv-control-plane", **hidden_paths})
             pods = [
                 item["spec"]["template"] for item in objects.values() if "template" in item["spec"]
             ]
-            for service in hidden.values():
+            for service in hidden_paths.values():
                 selector = objects[f"Service/{service}"]["spec"]["selector"].items()
                 self.assertFalse(
                     [pod for pod in pods if selector <= pod["metadata"]["labels"].items()]
@@ -120,9 +123,12 @@ class Network(unittest.TestCase):
         self.assertIsNone(allowed_peers(objects, "agents", "egress"))
 
     def test_restricted_ingress_still_allows_agents_and_prometheus(self):
-        limits = f"controlPlane: {{ httpFrom: {ip_block(1)}, linkFrom: {ip_block(2)} }}"
+        source_restrictions = (
+            f"controlPlane: {{ httpFrom: {ip_block(1)}, linkFrom: {ip_block(2)} }}"
+        )
         objects = render(
-            AGENT_VALUES + f"networkPolicy: {{ prometheusFrom: {ip_block(3)}, {limits} }}"
+            AGENT_VALUES
+            + f"networkPolicy: {{ prometheusFrom: {ip_block(3)}, {source_restrictions} }}"
         )
         self.assertEqual(
             allowed_peers(objects, "control-plane", "ingress"),
@@ -139,10 +145,12 @@ class Network(unittest.TestCase):
             f"networkPolicy: {{ dnsTo: {ip_block(2)}, controlPlane: {{ {egress} }}, agents: "
             f"{{ {egress} }} }}"
         )
-        common = {"TCP all": {1}, "UDP 53": {2}, "TCP 53": {2}}
-        self.assertEqual(allowed_peers(objects, "control-plane", "egress"), common)
-        link = {"UDP 4433": {"control-plane"}, "TCP 4000": {"control-plane"}}
-        self.assertEqual(allowed_peers(objects, "agents", "egress"), common | link)
+        common_egress = {"TCP all": {1}, "UDP 53": {2}, "TCP 53": {2}}
+        self.assertEqual(allowed_peers(objects, "control-plane", "egress"), common_egress)
+        control_plane_egress = {"UDP 4433": {"control-plane"}, "TCP 4000": {"control-plane"}}
+        self.assertEqual(
+            allowed_peers(objects, "agents", "egress"), common_egress | control_plane_egress
+        )
 
     def test_standalone_agents_may_reach_link_or_proxy_ports(self):
         for ports, link in (

@@ -36,9 +36,9 @@ class Pods(unittest.TestCase):
             agents["spec"]["strategy"]["rollingUpdate"], {"maxSurge": 1, "maxUnavailable": 0}
         )
 
-        enroll, agent = containers(agents)
+        enrol_container, agent = containers(agents)
         self.assertEqual(
-            env_vars(enroll)["TOKEN"], {"secretKeyRef": {"name": "us", "key": "token"}}
+            env_vars(enrol_container)["TOKEN"], {"secretKeyRef": {"name": "us", "key": "token"}}
         )
         self.assertNotIn("TOKEN", env_vars(agent))
         self.assertEqual(agent["readinessProbe"]["httpGet"], {"path": "/ready", "port": "metrics"})
@@ -54,12 +54,16 @@ class Pods(unittest.TestCase):
 
     def test_canary_changes_only_its_own_agents(self):
         values = "image: { tag: new }\nagent: { imageTag: old }"
-        before = render_with_agents(values)
-        after = render_with_agents(values, eu="imageTag: new")
-        self.assertEqual([name for name in before if before[name] != after[name]], [EU_AGENT])
+        objects_before = render_with_agents(values)
+        objects_after = render_with_agents(values, eu="imageTag: new")
+        self.assertEqual(
+            [name for name in objects_before if objects_before[name] != objects_after[name]],
+            [EU_AGENT],
+        )
         for name, tag in ((CONTROL_PLANE, "new"), (EU_AGENT, "new"), (US_AGENT, "old")):
             self.assertEqual(
-                {container["image"].split(":")[1] for container in containers(after[name])}, {tag}
+                {container["image"].split(":")[1] for container in containers(objects_after[name])},
+                {tag},
             )
 
     def test_environment_reaches_enrolment_and_agent(self):

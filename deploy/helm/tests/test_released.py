@@ -81,22 +81,24 @@ class Released(unittest.TestCase):
             )
             yield commit, directory / "deploy/helm/hyperverge"
 
-    def assert_upgrades(self, values, released, chart):
-        old = render(values, released)
-        new = render(values, chart)
-        self.assertLessEqual(new.keys() - old.keys(), {"Service/hv-nowhere"})
-        for name, item in old.items():
-            self.assertEqual(stable_fields(item), stable_fields(new[name]), f"{name} with {values}")
+    def assert_upgrades(self, values, released_chart, chart):
+        old_objects = render(values, released_chart)
+        new_objects = render(values, chart)
+        self.assertLessEqual(new_objects.keys() - old_objects.keys(), {"Service/hv-nowhere"})
+        for name, item in old_objects.items():
+            self.assertEqual(
+                stable_fields(item), stable_fields(new_objects[name]), f"{name} with {values}"
+            )
 
     def test_released_values_render_the_same_workloads(self):
-        for commit, released in self.released_charts():
+        for commit, released_chart in self.released_charts():
             with self.subTest(commit):
                 for values in RELEASED_VALUES:
-                    self.assert_upgrades(values, released, CHART)
+                    self.assert_upgrades(values, released_chart, CHART)
 
     def test_reuse_values_works_without_the_new_defaults(self):
-        for commit, released in self.released_charts():
+        for commit, released_chart in self.released_charts():
             with self.subTest(commit):
-                chart = shutil.copytree(CHART, released.parent / "reused")
-                shutil.copy(released / "values.yaml", chart)
-                self.assert_upgrades(AGENT_VALUES, released, chart)
+                chart = shutil.copytree(CHART, released_chart.parent / "reused")
+                shutil.copy(released_chart / "values.yaml", chart)
+                self.assert_upgrades(AGENT_VALUES, released_chart, chart)

@@ -24,7 +24,7 @@ BACKLOG_RESULTS_PER_MONITOR = 60
 MAX_EXTRA_DELAY_SECONDS = 10.0
 TARGET_HOST_COUNT = 100
 APPLY_BATCH_SIZE = 1_000
-# Each measurement of the alert delay uses up one canary monitor.
+# Each measurement of the alert delay needs a new canary monitor, because it shuts the target down.
 CANARY_COUNT = 100
 TIMEOUT_SECONDS = 900.0
 

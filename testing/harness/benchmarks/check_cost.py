@@ -150,19 +150,21 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
 
     start_checks(installation, target, monitors)
     sleep(WARM_UP_SECONDS)
-    before = read_cpu_and_check_counts()
+    usage_before = read_cpu_and_check_counts()
     tokens_before = target.issued_tokens
     sleep(seconds)
 
-    after = read_cpu_and_check_counts()
+    usage_after = read_cpu_and_check_counts()
     assert target.issued_tokens == tokens_before, "the agent does not keep its token"
     assert not target.rejected_requests, "a check lacks the token"
 
-    checks = {variant: after[variant][1] - before[variant][1] for variant in MAX_CPU_RATIOS}
+    checks = {
+        variant: usage_after[variant][1] - usage_before[variant][1] for variant in MAX_CPU_RATIOS
+    }
     # Wake-ups cost more per check at a lower rate, so CPU times are only comparable at equal rates.
     assert min(checks.values()) >= 0.95 * monitors * seconds, f"checks are missing: {checks}"
     costs = {
-        variant: (after[variant][0] - before[variant][0]) / checks[variant]
+        variant: (usage_after[variant][0] - usage_before[variant][0]) / checks[variant]
         for variant in MAX_CPU_RATIOS
     }
     print(f"The answer has {len(RESPONSE_BODY)} bytes.")

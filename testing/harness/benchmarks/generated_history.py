@@ -48,7 +48,8 @@ class HistoryPlan:
     """The input of `generate-past`. Field names, including nested ones, are its JSON keys."""
 
     length: str
-    # The period to store as individual rows. A real installation packs results after 1 to 7 hours.
+    # How much recent history to store as individual rows. A real installation compacts results
+    # after 1 to 7 hours.
     recent: str = "4h"
     monitors: list[MonitorPlan] = field(default_factory=list)
 

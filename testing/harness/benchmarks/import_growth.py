@@ -85,12 +85,12 @@ def import_cpu_seconds(cli: Path, kind: str, count: int) -> float:
         content = INPUT_GENERATORS[kind](count)
         file.write(content if isinstance(content, str) else json.dumps(content))
         file.flush()
-        before = child_cpu_seconds()
+        cpu_before = child_cpu_seconds()
         result = subprocess.run(
             [cli, "import", kind, file.name], capture_output=True, text=True, check=False
         )
         assert result.stdout.count("kind: Monitor") == count, result.stderr[-500:]
-        return child_cpu_seconds() - before
+        return child_cpu_seconds() - cpu_before
 
 
 def import_longest_list(cli: Path) -> None:

@@ -81,7 +81,7 @@ def mutate_text(rng: random.Random, text: str) -> str:
     for _ in range(rng.choice([1, 1, 2, 6])):
         start = rng.randint(0, len(text))
         end = start + rng.choice([0, 0, 1, 5, 40])
-        piece = rng.choice(
+        fragment = rng.choice(
             [
                 "",
                 rng.choice(MUTATION_TOKENS),
@@ -90,7 +90,7 @@ def mutate_text(rng: random.Random, text: str) -> str:
             ]
         )
         repetitions = rng.choice([1, 1, 1, 1, 2, 40, 3000])
-        text = (text[:start] + piece * repetitions + text[end:])[:MAX_TEXT_CHARS]
+        text = (text[:start] + fragment * repetitions + text[end:])[:MAX_TEXT_CHARS]
     return text
 
 

@@ -37,11 +37,11 @@ class CpuUsage:
     agent: float
     checks: float
 
-    def since(self, before: "CpuUsage") -> "CpuUsage":
+    def since(self, usage_before: "CpuUsage") -> "CpuUsage":
         return CpuUsage(
-            self.control_plane - before.control_plane,
-            self.agent - before.agent,
-            self.checks - before.checks,
+            self.control_plane - usage_before.control_plane,
+            self.agent - usage_before.agent,
+            self.checks - usage_before.checks,
         )
 
 
@@ -94,19 +94,19 @@ def measure(
             stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-collector-"))
         )
         collector = Collector(stack.enter_context(closing(Installation(bin_dir, directory, {}))))
-        sampler = {
+        sampler_variables = {
             "OTEL_TRACES_SAMPLER": "parentbased_traceidratio",
             "OTEL_TRACES_SAMPLER_ARG": str(sample_ratio),
         }
-        export_variables = sampler | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url}
+        export_variables = sampler_variables | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url}
         start_order = [
             MeasuredInstallation(stack, bin_dir, export_variables if is_traced else {})
             for is_traced in (is_traced_first, not is_traced_first)
         ]
         untraced, traced = start_order[::-1] if is_traced_first else start_order
 
-        for measured in start_order:
-            measured.apply_monitors(monitors, trace=measured is traced)
+        for measured_installation in start_order:
+            measured_installation.apply_monitors(monitors, trace=measured_installation is traced)
         wait_for(
             "a check of every monitor",
             lambda: len(untraced.requested_paths) == len(traced.requested_paths) == monitors,
@@ -114,20 +114,21 @@ def measure(
         )
         sleep(WARM_UP_SECONDS)
 
-        before = (untraced.usage(), traced.usage())
+        usage_before = (untraced.usage(), traced.usage())
         end = time.time() + seconds
         while time.time() < end:
-            for measured in start_order:
-                measured.api.call("GET", "monitors/m-0")
+            for measured_installation in start_order:
+                measured_installation.api.call("GET", "monitors/m-0")
             start_order = start_order[::-1]
             sleep(1 / REQUESTS_PER_SECOND)
 
-        usages = untraced.usage().since(before[0]), traced.usage().since(before[1])
-        exported = sum(span.name == "check" for span in collector.spans)
-        print(f"{exported} of {traced.traced_requests} checks were exported")
-        assert not untraced.traced_requests and exported > sample_ratio * usages[1].checks / 2, (
-            "the sides do not differ as they should"
-        )
+        usages = untraced.usage().since(usage_before[0]), traced.usage().since(usage_before[1])
+        exported_span_count = sum(span.name == "check" for span in collector.spans)
+        print(f"{exported_span_count} of {traced.traced_requests} checks were exported")
+        assert (
+            not untraced.traced_requests
+            and exported_span_count > sample_ratio * usages[1].checks / 2
+        ), "the sides do not differ as they should"
         min_checks = 0.9 * monitors * seconds / CHECK_INTERVAL_SECONDS
         assert min(usage.checks for usage in usages) >= min_checks, f"checks are missing: {usages}"
         return usages
@@ -158,8 +159,7 @@ def main() -> int:
     def report_overhead(*processes: str) -> float:
         # Both installations run the same schedule, so total CPU times are directly comparable.
         times = [
-            [sum(getattr(measured, process) for process in processes) for measured in run]
-            for run in runs
+            [sum(getattr(usage, process) for process in processes) for usage in run] for run in runs
         ]
         factor = geometric_mean(traced / untraced for untraced, traced in times)
         details = "; ".join(
@@ -169,7 +169,7 @@ def main() -> int:
         return factor
 
     print(
-        f"Stored checks: {[int(measured.checks) for run in runs for measured in run]}. Goal: "
+        f"Stored checks: {[int(usage.checks) for run in runs for usage in run]}. Goal: "
         f"at most {MAX_CPU_RATIO - 1:+.0%}"
     )
     report_overhead("control_plane")

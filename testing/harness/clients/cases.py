@@ -40,29 +40,32 @@ def create_dependencies(api: Api) -> None:
     )
 
 
-def channel_cases(receiver: str) -> list[ResourceCase]:
-    url = {"url": f"{receiver}/api/webhooks/123/0123456789abcdef0123"}
-    server = {"url": receiver}
+def channel_cases(receiver_url: str) -> list[ResourceCase]:
+    webhook_config = {"url": f"{receiver_url}/api/webhooks/123/0123456789abcdef0123"}
+    server_config = {"url": receiver_url}
     configs: list[tuple[str, Json]] = [
         *(
-            (kind, url)
+            (kind, webhook_config)
             for kind in ("webhook", "slack_webhook", "teams", "google_chat", "mattermost")
         ),
         ("email", {"to": ["ann@example.com", "bob@example.com"]}),
-        ("discord", {**url, "forum": True}),
-        ("ntfy", {"url": f"{receiver}/topic", "token": "example"}),
-        ("telegram", {**server, "token": "123:example", "chat_id": "-1001234", "topic_id": "7"}),
-        ("pagerduty", {**server, "routing_key": "r" * 32}),
-        ("opsgenie", {**server, "api_key": "example"}),
-        ("slack", {**server, "token": "xoxb-example", "channel": "#ops"}),
-        ("alertmanager", {**server, "token": "example"}),
-        ("alertmanager", {**server, "username": "ann", "password": "example password"}),
-        ("pushover", {**server, "token": "a" * 30, "user": "u" * 30}),
-        ("custom", {**url, "body": {"text": "{{headline}}"}}),
+        ("discord", {**webhook_config, "forum": True}),
+        ("ntfy", {"url": f"{receiver_url}/topic", "token": "example"}),
+        (
+            "telegram",
+            {**server_config, "token": "123:example", "chat_id": "-1001234", "topic_id": "7"},
+        ),
+        ("pagerduty", {**server_config, "routing_key": "r" * 32}),
+        ("opsgenie", {**server_config, "api_key": "example"}),
+        ("slack", {**server_config, "token": "xoxb-example", "channel": "#ops"}),
+        ("alertmanager", {**server_config, "token": "example"}),
+        ("alertmanager", {**server_config, "username": "ann", "password": "example password"}),
+        ("pushover", {**server_config, "token": "a" * 30, "user": "u" * 30}),
+        ("custom", {**webhook_config, "body": {"text": "{{headline}}"}}),
         (
             "custom",
             {
-                **url,
+                **webhook_config,
                 "method": "PUT",
                 "headers": {"x-key": "k" * 200},
                 "body": {"level": 8},
@@ -72,7 +75,7 @@ def channel_cases(receiver: str) -> list[ResourceCase]:
         (
             "twilio",
             {
-                **server,
+                **server_config,
                 "account_sid": "AC" + "0" * 32,
                 "api_key": "SK" + "0" * 32,
                 "token": "example",
@@ -94,7 +97,7 @@ def channel_cases(receiver: str) -> list[ResourceCase]:
         body: Json = {"name": f"{kind}-{index}", "kind": kind, "config": config, **common_fields}
         patches: list[Json] = [{"templates": {"title": "Alert"}}]
         if kind == "email":
-            # This name collides with a fixed path, so the responses contain `warnings`.
+            # This name is also a reserved API path segment, so the responses contain `warnings`.
             body["name"] = "coverage"
         if kind == "telegram":
             body["remind_every"] = "2h"
@@ -118,7 +121,7 @@ def alerting_cases() -> list[ResourceCase]:
             {"from": "09:00", "until": "17:00", "on": ["monday", "friday"], "time_zone": TIME_ZONE}
         ],
     }
-    period = {
+    suppression_fields = {
         "matchers": MONITOR_SELECTOR,
         "starts_at": hours_from_now(24),
         "ends_at": hours_from_now(26),
@@ -139,12 +142,14 @@ def alerting_cases() -> list[ResourceCase]:
             ],
         ),
         ResourceCase(
-            "silences", {"comment": "Known issue", **period}, [{"comment": "Fix under way"}]
+            "silences",
+            {"comment": "Known issue", **suppression_fields},
+            [{"comment": "Fix under way"}],
         ),
         *(
             ResourceCase(
                 "maintenance-windows",
-                {"name": name, "repeats": repeats, **period},
+                {"name": name, "repeats": repeats, **suppression_fields},
                 [{"name": f"{name} upgrade"}],
             )
             for name, repeats in schedules.items()
@@ -224,8 +229,8 @@ def reporting_cases() -> list[ResourceCase]:
     ]
 
 
-def all_cases(receiver: str) -> list[ResourceCase]:
-    """`receiver` is the base URL for every channel."""
+def all_cases(receiver_url: str) -> list[ResourceCase]:
+    """Returns the cases for all resources. Every channel sends to `receiver_url`."""
     return [
         *(
             ResourceCase(
@@ -233,7 +238,7 @@ def all_cases(receiver: str) -> list[ResourceCase]:
             )
             for body in MONITORS
         ),
-        *channel_cases(receiver),
+        *channel_cases(receiver_url),
         *alerting_cases(),
         *reporting_cases(),
         ResourceCase(
@@ -253,17 +258,17 @@ def require_coverage(cases: list[ResourceCase], document: Json) -> None:
     """Fails if the document has a resource, monitor kind or channel kind without a case."""
     paths = document["paths"]
     schemas = document["components"]["schemas"]
-    required = {
+    required_names = {
         path.removeprefix("/api/v1/")
         for path in paths
         if "post" in paths[path] and "delete" in paths.get(f"{path}/{{id}}", {})
     }
-    required |= {f"monitors {kind}" for kind in schemas["Kind"]["enum"]}
-    required |= {f"channels {kind}" for kind in schemas["ChannelKind"]["enum"]}
-    covered = {
+    required_names |= {f"monitors {kind}" for kind in schemas["Kind"]["enum"]}
+    required_names |= {f"channels {kind}" for kind in schemas["ChannelKind"]["enum"]}
+    covered_names = {
         name
         for case in cases
         for name in (case.collection, f"{case.collection} {case.body.get('kind')}")
     }
-    if missing := required - covered - {"people"}:
-        raise HarnessError(f"add a case for: {', '.join(sorted(missing))}")
+    if missing_names := required_names - covered_names - {"people"}:
+        raise HarnessError(f"add a case for: {', '.join(sorted(missing_names))}")

@@ -18,7 +18,7 @@ class Call:
     merge: bool = False
     # Whether the body is a patch of a few fields, rather than a whole resource.
     is_partial: bool = False
-    # If the call sends a previous response back unchanged, the operation that returned it.
+    # Set when the body is an earlier response: the ID of the operation that returned it.
     source_operation: str | None = None
 
 

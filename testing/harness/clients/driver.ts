@@ -5,7 +5,7 @@ import * as sdk from "./hyperverge/sdk.gen";
 
 interface Call {
   operation: keyof typeof sdk;
-  /** Checked separately: see typescript_client.py. */
+  /** The types of the options are checked by typescript_client.py. */
   options: never;
 }
 type Operation = (

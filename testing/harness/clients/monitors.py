@@ -239,8 +239,8 @@ MONITORS = [
     ),
 ]
 
-# Additional patches, by monitor name. A client that sends defaults would reset the neighbouring
-# fields.
+# Patches to nested fields, by monitor name. They detect a client that fills in defaults, which
+# would reset the sibling fields.
 NESTED_PATCHES: dict[str, list[Json]] = {
     "http": [
         {"http": {"redirects": 3}},

@@ -19,9 +19,9 @@ def flatten(value: Any, path: str = "") -> Json:
     if isinstance(value, dict | list):
         children = value.items() if isinstance(value, dict) else enumerate(value)
         return {
-            inner: leaf
+            leaf_path: leaf
             for key, child in children
-            for inner, leaf in flatten(child, f"{path}/{key}").items()
+            for leaf_path, leaf in flatten(child, f"{path}/{key}").items()
         }
     if isinstance(value, str) and TIMESTAMP.match(value):
         return {path: datetime.fromisoformat(value)}
@@ -72,51 +72,63 @@ class RoundTrips:
         return response
 
     def check(self, case: ResourceCase) -> None:
-        collection = self.operations(case.collection)
+        collection_operations = self.operations(case.collection)
         item = self.operations(f"{case.collection}/{{id}}")
-        resource_id = self.send(Call(collection["post"], body=case.body))["id"]
+        resource_id = self.send(Call(collection_operations["post"], body=case.body))["id"]
         path = f"{case.collection}/{resource_id}"
-        stored = self.api.call("GET", path)
-        fetched = self.send(Call(item["get"], resource_id))
+        stored_resource = self.api.call("GET", path)
+        fetched_resource = self.send(Call(item["get"], resource_id))
         # Python models fill in the documented defaults for fields that a response omits.
-        assert_fields_match("GET", stored, fetched, allow_extra=True)
+        assert_fields_match("GET", stored_resource, fetched_resource, allow_extra=True)
 
-        if not self.send(Call(collection["get"]))["items"]:
+        if not self.send(Call(collection_operations["get"]))["items"]:
             raise HarnessError("the list is empty")
 
         if "put" in item:
-            self.check_updates(case, stored, fetched)
+            self.check_updates(case, stored_resource, fetched_resource)
         else:
-            assert_fields_match("POST", case.body, stored, allow_extra=True)
+            assert_fields_match("POST", case.body, stored_resource, allow_extra=True)
 
         self.send(Call(item["delete"], resource_id))
         status, text = self.api.raw_request("GET", f"/api/v1/{path}")
         if status != 404 and json.loads(text).get("state") != "expired":
             raise HarnessError(f"DELETE left {text.decode()}")
 
-    def check_updates(self, case: ResourceCase, stored: Json, fetched: Json) -> None:
+    def check_updates(
+        self, case: ResourceCase, stored_resource: Json, fetched_resource: Json
+    ) -> None:
         item = self.operations(f"{case.collection}/{{id}}")
-        path = f"{case.collection}/{stored['id']}"
+        path = f"{case.collection}/{stored_resource['id']}"
         # Redacted values can't be compared directly, but a PUT that changed one would increment the
         # revision.
         self.api.call("PUT", path, case.body)
-        assert_fields_match("POST", self.api.call("GET", path), stored)
+        assert_fields_match("POST", self.api.call("GET", path), stored_resource)
 
-        put = Call(item["put"], stored["id"], fetched, source_operation=item["get"])
-        patch = replace(put, operation=item["patch"])
-        write_backs = [put, patch, replace(patch, merge=True)]
+        put_call = Call(
+            item["put"], stored_resource["id"], fetched_resource, source_operation=item["get"]
+        )
+        patch = replace(put_call, operation=item["patch"])
+        write_backs = [put_call, patch, replace(patch, merge=True)]
         for call in write_backs:
             self.send(call)
             assert_fields_match(
-                f"{call.operation} (merge={call.merge})", stored, self.api.call("GET", path)
+                f"{call.operation} (merge={call.merge})",
+                stored_resource,
+                self.api.call("GET", path),
             )
 
         for change in case.patches:
-            self.send(Call(item["patch"], stored["id"], change, merge=True, is_partial=True))
-            expected = apply_merge_patch(stored, change) | {"revision": stored["revision"] + 1}
-            stored = self.api.call("GET", path)
+            self.send(
+                Call(item["patch"], stored_resource["id"], change, merge=True, is_partial=True)
+            )
+            expected = apply_merge_patch(stored_resource, change) | {
+                "revision": stored_resource["revision"] + 1
+            }
+            stored_resource = self.api.call("GET", path)
             assert_fields_match(
-                f"PATCH {change}", expected | {"updated_at": stored["updated_at"]}, stored
+                f"PATCH {change}",
+                expected | {"updated_at": stored_resource["updated_at"]},
+                stored_resource,
             )
 
         # The revision that the client read is now stale.
@@ -165,9 +177,13 @@ class RoundTrips:
             ("person", user_id, f"people/{user_id}", {"role": "editor"}),
             ("organisation", None, "organisation", {"name": "Renamed"}),
         ]:
-            fetched = self.send(Call(f"get_{noun}", resource_id)) | change
-            self.send(Call(f"change_{noun}", resource_id, fetched, source_operation=f"get_{noun}"))
-            assert_fields_match(f"change_{noun}", fetched, self.api.call("GET", path))
+            fetched_resource = self.send(Call(f"get_{noun}", resource_id)) | change
+            self.send(
+                Call(
+                    f"change_{noun}", resource_id, fetched_resource, source_operation=f"get_{noun}"
+                )
+            )
+            assert_fields_match(f"change_{noun}", fetched_resource, self.api.call("GET", path))
 
         self.send(Call("remove_person", user_id))
         if self.api.responds_ok(f"/api/v1/people/{user_id}"):

@@ -129,7 +129,7 @@ def assertion_requests() -> list[Item]:
 
 def auth_requests() -> list[Item]:
     client = {"grant_type": "client_credentials", "clientId": USER, "clientSecret": PASSWORD}
-    kinds = {
+    auth_cases = {
         "basic": ("basic", auth("basic", username=USER, password=PASSWORD)),
         "digest": ("digest", auth("digest", username=USER, password=PASSWORD)),
         "key in a header": ("header", auth("apikey", key="X-Api-Key", value="{{key}}")),
@@ -137,7 +137,7 @@ def auth_requests() -> list[Item]:
             "query",
             auth("apikey", key="key", value="{{key}}", **{"in": "query"}),
         ),
-        # Newman sends the stored token, and the monitor asks for a new one.
+        # Newman sends the stored OAuth token, whereas the monitor requests a new token.
         "oauth2": (
             "bearer",
             auth("oauth2", accessToken=TOKEN, accessTokenUrl="{{baseUrl}}/token", **client),
@@ -147,7 +147,7 @@ def auth_requests() -> list[Item]:
     }
     return [
         request_item(name, f"/private/{path}", test_script(ASSERT_STATUS_200), auth=request_auth)
-        for name, (path, request_auth) in kinds.items()
+        for name, (path, request_auth) in auth_cases.items()
     ]
 
 

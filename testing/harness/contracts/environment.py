@@ -83,10 +83,10 @@ class Environment:
         self, arguments: Sequence[str], address: str, variables: Mapping[str, str]
     ) -> str:
         """Runs Python from the frameworks' virtualenv, and waits until it listens on `address`."""
-        settings = (f"{name}={value}" for name, value in variables.items())
+        env_assignments = (f"{name}={value}" for name, value in variables.items())
         log = f"server-{split_address(address)[1]}.log"
         process = self.installation.spawn(
-            ["env", *settings, self.tools / "venv/bin/python", *arguments], log
+            ["env", *env_assignments, self.tools / "venv/bin/python", *arguments], log
         )
         wait_for(
             f"a server at {address}",
@@ -121,10 +121,10 @@ class Environment:
 def new_environment(bin_dir: Path, tools: Path) -> Iterator[Environment]:
     with new_installation(bin_dir) as installation:
         installation.connect_agent("east")
-        session = {
+        login_variables = {
             "HYPERVERGE_URL": f"http://{installation.address}",
             "HYPERVERGE_TOKEN": installation.api.token,
         }
         yield Environment(
-            installation, Cli(installation.bin_dir, installation.directory, session), tools
+            installation, Cli(installation.bin_dir, installation.directory, login_variables), tools
         )

@@ -88,21 +88,23 @@ class OpenApiScenario:
 
     def check_first_import(self) -> Iterator[str]:
         report = self.import_and_apply("--full-report", *self.api_under_test.import_options)
-        paused = dict(re.findall(r"^paused: (\S+): (.*)$", report, re.MULTILINE))
+        pause_reasons = dict(re.findall(r"^paused: (\S+): (.*)$", report, re.MULTILINE))
         yield from self.check_all_up()
         incidents = self.api.items("incidents")
         print(
-            f"  {len(self.verdicts())} active, {len(paused)} paused, "
+            f"  {len(self.verdicts())} active, {len(pause_reasons)} paused, "
             f"{len(incidents)} incidents in {CHECKS_PER_MONITOR} rounds"
         )
-        print(*(f"    {name}: {reason}\n" for name, reason in paused.items()), sep="", end="")
+        print(
+            *(f"    {name}: {reason}\n" for name, reason in pause_reasons.items()), sep="", end=""
+        )
         yield from (f"an incident has opened: {incident['summary']}" for incident in incidents)
         yield from (
             f"the report does not name {path}"
             for path in self.api_under_test.skipped_paths
             if f"GET {path}:" not in report
         )
-        if mismatches := set(paused) ^ set(self.api_under_test.expected_paused):
+        if mismatches := set(pause_reasons) ^ set(self.api_under_test.expected_paused):
             yield f"--try is wrong about {sorted(mismatches)}"
 
     def check_faults_detected(self) -> Iterator[str]:
@@ -123,7 +125,7 @@ class OpenApiScenario:
 
     def check_second_import(self) -> Iterator[str]:
         release = self.api_under_test.release
-        before = self.monitors()
+        monitors_before = self.monitors()
         old_name, new_name = release.renamed
         for name in (old_name, release.changed):
             with (self.directory / f"{name}.yaml").open("a") as file:
@@ -151,21 +153,21 @@ class OpenApiScenario:
         )
         yield from self.check_all_up()
 
-        after = self.monitors()
-        active = set(self.verdicts())
-        expected = {*before, new_name, *release.added} - {
+        monitors_after = self.monitors()
+        enabled_names = set(self.verdicts())
+        expected = {*monitors_before, new_name, *release.added} - {
             old_name,
             *release.removed,
             *self.api_under_test.expected_paused,
         }
-        if active != expected:
-            yield f"the second import is wrong about {sorted(active ^ expected)}"
-        if after[new_name]["id"] != before[old_name]["id"]:
+        if enabled_names != expected:
+            yield f"the second import is wrong about {sorted(enabled_names ^ expected)}"
+        if monitors_after[new_name]["id"] != monitors_before[old_name]["id"]:
             yield f"{new_name} has lost its history"
 
         for name in (new_name, release.changed):
             if (
-                after[name].get("notify") != ["hook"]
+                monitors_after[name].get("notify") != ["hook"]
                 or MANUAL_EDIT not in (self.directory / f"{name}.yaml").read_text()
             ):
                 yield f"{name} has lost its edit"

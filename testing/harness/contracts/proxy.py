@@ -61,7 +61,7 @@ class QuietHandler(BaseHTTPRequestHandler):
 
 
 class Server(ThreadingHTTPServer):
-    # `hyperverge test` checks all monitors at once.
+    # A large backlog is needed, because `hyperverge test` checks all monitors at once.
     request_queue_size = 512
 
 

@@ -42,27 +42,27 @@ def check_collection(cli: Cli, file: Path, totals: Counter[str]) -> Iterator[str
     convert(cli, file, options)
     # Real collections contain duplicate names, so import a copy with a unique name for each item.
     root = json.loads(file.read_bytes())
-    copy = cli.directory / "numbered.json"
+    numbered_file = cli.directory / "numbered.json"
     root = root.get("collection", root)
 
     titles = {}
     for number, node in enumerate(descendants(root)):
         titles[f"Item{number}"] = node.get("name")
         node["name"] = f"Item{number}"
-    copy.write_text(json.dumps(root))
+    numbered_file.write_text(json.dumps(root))
 
     requests = {node["name"] for node in descendants(root) if "request" in node}
     counts = Counter({"requests": len(requests)})
     silently_dropped = set[str]()
     for attempt in range(MAX_IMPORT_ATTEMPTS):
-        monitors, report = convert(cli, copy, options)
-        converted = requests & set(
+        monitors, report = convert(cli, numbered_file, options)
+        converted_names = requests & set(
             re.findall(r"(?:title|name): (?:.* / )?(Item\d+)$", monitors, re.MULTILINE)
         )
         silently_dropped |= (
-            requests - converted - {name for name, _ in NOT_IMPORTED_PATTERN.findall(report)}
+            requests - converted_names - {name for name, _ in NOT_IMPORTED_PATTERN.findall(report)}
         )
-        counts["at once"] += 0 if attempt else len(converted)
+        counts["at once"] += 0 if attempt else len(converted_names)
         values = {
             name: "https://api.example.com" if re.search("(?i)url$", name) else "1"
             for name in SUGGESTED_VALUE_PATTERN.findall(report)
@@ -77,7 +77,7 @@ def check_collection(cli: Cli, file: Path, totals: Counter[str]) -> Iterator[str
         f"{file.name}: `{titles[name]}` is neither converted nor named"
         for name in sorted(silently_dropped)
     )
-    counts["with values"] = len(converted)
+    counts["with values"] = len(converted_names)
     counts["paused"] = len(
         {
             name
@@ -110,7 +110,7 @@ def find_problems(bin_dir: Path, directory: Path) -> Iterator[str]:
     if not files:
         yield f"{directory} has no collection"
     totals = Counter[str]()
-    with tempfile.TemporaryDirectory(prefix="hyperverge-") as scratch:
+    with tempfile.TemporaryDirectory(prefix="hyperverge-") as temp_dir:
         for file in files:
-            yield from check_collection(Cli(bin_dir, Path(scratch)), file, totals)
+            yield from check_collection(Cli(bin_dir, Path(temp_dir)), file, totals)
     print(f"  {len(files)} collections: {format_summary(totals)}")

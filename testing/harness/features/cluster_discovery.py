@@ -14,11 +14,12 @@ from .discovery_runner import DiscoveryRunner, run_with_installation
 
 CHART = Path(__file__).resolve().parents[3] / "deploy/helm/hyperverge"
 MAX_DISCOVERY_SECONDS = 30.0
-# The default polling interval of `discover`. Ingresses are created at different points in it.
+# The default polling interval of `discover`. The test creates Ingresses at different offsets within
+# this interval.
 DISCOVERY_INTERVAL_SECONDS = 10.0
 SAMPLE_COUNT = 10
 RESTART_COUNT = 3
-# Enough to need pagination, and several requests to the control plane.
+# Enough Ingresses that discovery has to paginate, and to send several control plane requests.
 BULK_INGRESS_COUNT = 1_000
 API_VERSIONS = {
     "Ingress": "networking.k8s.io/v1",
@@ -221,16 +222,16 @@ class DiscoveryScenarios:
             *arguments, "--prune", "--grace=0s", "--interval=1s"
         ):
             self.discovery.wait_for_output("deleted: new-0-test")
-            before = revisions()
+            revisions_before = revisions()
             for number in range(RESTART_COUNT):
-                failures = self.discovery.log.read_text().count("failed: could not list")
+                failure_count = self.discovery.log.read_text().count("failed: could not list")
                 self.cluster.kill("kube-apiserver")
-                self.discovery.wait_for_output("failed: could not list", failures + 1)
+                self.discovery.wait_for_output("failed: could not list", failure_count + 1)
                 self.cluster.start_api_server()
                 self.seconds_until_checked("Ingress", f"after-{number}")
-            assert before <= revisions(), "a restart changed or deleted a monitor"
+            assert revisions_before <= revisions(), "a restart changed or deleted a monitor"
         print(
-            f"==> {RESTART_COUNT} restarts of the API server changed none of {len(before)} monitors"
+            f"==> {RESTART_COUNT} restarts of the API server changed none of {len(revisions_before)} monitors"
         )
 
     def namespaced_role_is_sufficient(self) -> None:

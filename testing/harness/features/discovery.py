@@ -9,49 +9,49 @@ from .discovery_runner import DiscoveryRunner, run_with_installation
 
 def check_file_discovery(discovery: DiscoveryRunner) -> None:
     file = discovery.installation.directory / "targets.json"
-    first = discovery.url("/first")
-    second = discovery.url("/second")
+    first_url = discovery.url("/first")
+    second_url = discovery.url("/second")
 
     def discover(text: str, *options: str) -> int:
         file.write_text(text)
         return discovery.run("file-sd", str(file), "--source", "file", *options).returncode
 
     both_targets, first_only = (
-        json.dumps([{"targets": urls}]) for urls in ([first, second], [first])
+        json.dumps([{"targets": urls}]) for urls in ([first_url, second_url], [first_url])
     )
     assert discover(both_targets, "--dry-run") == 7 and not discovery.enabled_by_target("file")
     assert discover(both_targets) == 0 and discover(both_targets, "--dry-run") == 0
     discovery.wait_for_check("/first")
 
     ids = {monitor["id"] for monitor in discovery.monitors("file")}
-    for damaged in ("", "[]", first_only[:-3]):
-        assert discover(damaged, "--prune") == 1, damaged
-        assert discovery.enabled_by_target("file") == {first: True, second: True}
+    for invalid_content in ("", "[]", first_only[:-3]):
+        assert discover(invalid_content, "--prune") == 1, invalid_content
+        assert discovery.enabled_by_target("file") == {first_url: True, second_url: True}
 
     file.write_text(first_only)
     with discovery.watch_in_background("file-sd", str(file), "--source", "file"):
         discovery.wait_for_output("the target is no longer listed")
-        assert discovery.enabled_by_target("file") == {first: True, second: True}, (
+        assert discovery.enabled_by_target("file") == {first_url: True, second_url: True}, (
             "it has a grace by default"
         )
 
     assert discover(first_only) == 0 and discovery.enabled_by_target("file") == {
-        first: True,
-        second: False,
+        first_url: True,
+        second_url: False,
     }
     assert discover(first_only, "--dry-run") == 0
     assert discover(both_targets) == 0 and discovery.enabled_by_target("file") == {
-        first: True,
-        second: True,
+        first_url: True,
+        second_url: True,
     }
     assert ids == {monitor["id"] for monitor in discovery.monitors("file")}, (
         "a monitor lost its history"
     )
     assert discover(first_only, "--prune") == 0 and discovery.enabled_by_target("file") == {
-        first: True
+        first_url: True
     }
     assert discover("[]", "--allow-empty") == 0 and discovery.enabled_by_target("file") == {
-        first: False
+        first_url: False
     }
 
 
@@ -67,7 +67,7 @@ def check_invalid_targets_are_skipped(discovery: DiscoveryRunner) -> None:
     managed_monitor = {"kind": "Monitor", "name": "in-git", "target": discovery.url("/own")}
     api.call("POST", "apply", {"source": "teams", "resources": [managed_monitor]})
 
-    for channel, skipped in (("hook", 2), ("missing", 3)):
+    for channel, skipped_count in (("hook", 2), ("missing", 3)):
         groups = [
             {"targets": [url], "labels": {"id": name, "round": channel}}
             for name, url in urls.items()
@@ -85,9 +85,9 @@ def check_invalid_targets_are_skipped(discovery: DiscoveryRunner) -> None:
             "--prune",
             "--json",
         )
-        assert result.returncode == 5 and len(json.loads(result.stdout)["skipped"]) == skipped, (
-            result
-        )
+        assert (
+            result.returncode == 5 and len(json.loads(result.stdout)["skipped"]) == skipped_count
+        ), result
         assert discovery.enabled_by_target("teams") == {urls["wrong"]: True, urls["good"]: True}
 
         monitors = {monitor["name"]: monitor for monitor in api.items("monitors")}
@@ -103,15 +103,15 @@ def check_invalid_replacement_keeps_old_monitor(discovery: DiscoveryRunner) -> N
     )
     template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
 
-    kept = discovery.url("/kept")
-    moving = discovery.url("/moving")
+    unchanged_url = discovery.url("/kept")
+    relabelled_url = discovery.url("/moving")
 
     def discover(labels: dict[str, str], *options: str) -> tuple[int, list[str]]:
         file.write_text(
             json.dumps(
                 [
-                    {"targets": [kept], "labels": {"id": "kept"}},
-                    {"targets": [moving], "labels": labels},
+                    {"targets": [unchanged_url], "labels": {"id": "kept"}},
+                    {"targets": [relabelled_url], "labels": labels},
                 ]
             )
         )
@@ -153,8 +153,8 @@ def check_http_discovery(discovery: DiscoveryRunner) -> None:
     token = discovery.installation.directory / "token"
     token.write_text("made-up\n")
 
-    first, second, third = (discovery.url(f"/listed-{number}") for number in range(3))
-    HttpSdHandler.targets = (first, second)
+    first_url, second_url, third_url = (discovery.url(f"/listed-{number}") for number in range(3))
+    HttpSdHandler.targets = (first_url, second_url)
     options = [
         "--token-file",
         str(token),
@@ -169,18 +169,18 @@ def check_http_discovery(discovery: DiscoveryRunner) -> None:
     with discovery.watch_in_background(
         "http-sd", f"http://127.0.0.1:{server.server_port}/", *options
     ):
-        discovery.wait_for_states("server", {first: True, second: True})
+        discovery.wait_for_states("server", {first_url: True, second_url: True})
         assert all(
             monitor["labels"]["version"] == "1.10" for monitor in discovery.monitors("server")
         )
         HttpSdHandler.targets = ()
         discovery.wait_for_output("the server returned HTTP 503")
-        assert discovery.enabled_by_target("server") == {first: True, second: True}
+        assert discovery.enabled_by_target("server") == {first_url: True, second_url: True}
         with discovery.installation.control_plane_stopped(kill=True):
-            HttpSdHandler.targets = (first, third)
+            HttpSdHandler.targets = (first_url, third_url)
             discovery.wait_for_output("is not reachable")
         discovery.wait_for_output("the target is no longer listed")
-        discovery.wait_for_states("server", {first: True, second: False, third: True})
+        discovery.wait_for_states("server", {first_url: True, second_url: False, third_url: True})
 
 
 def run_scenario(discovery: DiscoveryRunner) -> None:

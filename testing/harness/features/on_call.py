@@ -49,36 +49,37 @@ class MonitoredService:
 
 def check_team_routing(installation: Installation) -> None:
     host = next(installation.target_hosts)
-    alerting = AlertReceivers(installation)
-    warn = {"latency": format_duration(WARN_LATENCY)}
+    alert_receivers = AlertReceivers(installation)
+    warning_thresholds = {"latency": format_duration(WARN_LATENCY)}
     services = {
         team: MonitoredService(
             installation,
             team,
             host,
-            {"notify": team_channels(team), "labels": {"owner": team}, "warn": warn},
+            {"notify": team_channels(team), "labels": {"owner": team}, "warn": warning_thresholds},
         )
         for team in TEAMS
     }
 
     def set_states_and_expect(
-        red: State, blue: State, warnings: set[str], outages: set[str]
+        red_state: State, blue_state: State, warnings: set[str], outages: set[str]
     ) -> None:
-        for team, state in zip(TEAMS, (red, blue)):
+        for team, state in zip(TEAMS, (red_state, blue_state)):
             services[team].set_state(state)
         expected = {(service, team, False) for service in SERVICES for team in warnings}
         expected |= {(service, team, True) for service in SERVICES for team in outages}
 
         def open_alerts() -> set[tuple[str, str, bool]]:
             return {
-                (alert.service, alert.team, alert.is_critical) for alert in alerting.open_alerts()
+                (alert.service, alert.team, alert.is_critical)
+                for alert in alert_receivers.open_alerts()
             }
 
         try:
             wait_for("the right alerts", lambda: open_alerts() == expected, SETTLE_TIMEOUT)
         except HarnessError:
             raise AssertionError(
-                f"red {red}, blue {blue}: these alerts are wrong: {open_alerts() ^ expected}"
+                f"red {red_state}, blue {blue_state}: these alerts are wrong: {open_alerts() ^ expected}"
             ) from None
 
     set_states_and_expect("degraded", "up", {"red"}, set())
@@ -106,8 +107,8 @@ def check_escalation(installation: Installation) -> None:
         )
 
     steps = [
-        {"after": format_duration(after), "channels": [name]}
-        for after, name in zip(ESCALATION_DELAYS, names[1:])
+        {"after": format_duration(delay), "channels": [name]}
+        for delay, name in zip(ESCALATION_DELAYS, names[1:])
     ]
     api.create("routes", {"name": "all", "channels": names[:1], "escalate": steps})
     MonitoredService(installation, "shop", next(installation.target_hosts), {}).set_state("down")
@@ -121,13 +122,13 @@ def check_escalation(installation: Installation) -> None:
 
     acknowledged_at = time.time()
     sleep_until(arrival_times[names[0]] + ESCALATION_DELAYS[-1] + STEP_TOLERANCE_SECONDS)
-    for after, name in zip(ESCALATION_DELAYS[:-1], names[1:]):
-        due = arrival_times[names[0]] + after
-        print(f"{name} came {arrival_times[name] - due:.1f} s after its time")
+    for delay, name in zip(ESCALATION_DELAYS[:-1], names[1:]):
+        due_at = arrival_times[names[0]] + delay
+        print(f"{name} came {arrival_times[name] - due_at:.1f} s after its time")
         assert (
-            due - STEP_TOLERANCE_SECONDS
+            due_at - STEP_TOLERANCE_SECONDS
             < arrival_times[name]
-            < max(due, restarted_at) + STEP_TOLERANCE_SECONDS
+            < max(due_at, restarted_at) + STEP_TOLERANCE_SECONDS
         ), f"{name} is not in time"
     assert arrival_times.get(names[-1], 0) < acknowledged_at + 1, (
         "a step came after the acknowledgement"

@@ -54,8 +54,8 @@ def connect_lossy_link(namespace: Namespace) -> None:
     agent_device = open_tun("far")
     ip(f"link set far netns {namespace.pid}", "link set near up", f"route add {AGENT_IP} dev near")
     ip(f"address add {AGENT_IP}/16 dev far", "link set far up", prefix=namespace.prefix)
-    for ends in (host_device, agent_device), (agent_device, host_device):
-        Thread(target=forward_with_loss, args=ends, daemon=True).start()
+    for device_pair in (host_device, agent_device), (agent_device, host_device):
+        Thread(target=forward_with_loss, args=device_pair, daemon=True).start()
 
 
 def dns_response(query: bytes) -> bytes:
@@ -118,15 +118,17 @@ def run(installation: Installation, minutes: int) -> None:
         for monitor in api.items("monitors")
         for result in api.items(f"monitors/{monitor['id']}/results")
     ]
-    failed = sum(result["outcome"] != "ok" for result in results)
-    retransmitted = sum("retransmissions" in (result.get("details") or {}) for result in results)
+    failed_count = sum(result["outcome"] != "ok" for result in results)
+    retransmitted_count = sum(
+        "retransmissions" in (result.get("details") or {}) for result in results
+    )
     print(
-        f"{len(results)} checks, {retransmitted} retransmitted, {failed} failed, "
+        f"{len(results)} checks, {retransmitted_count} retransmitted, {failed_count} failed, "
         f"{len(notifications)} notifications"
     )
     assert not notifications, "a healthy server caused an alert"
     assert len(results) >= MONITOR_COUNT * (minutes - 1), "checks are missing"
-    assert retransmitted > len(results) * LOSS_RATE, "too few retransmissions were recorded"
+    assert retransmitted_count > len(results) * LOSS_RATE, "too few retransmissions were recorded"
 
     stop_responding.set()
     stopped_at = time.monotonic()

@@ -46,15 +46,17 @@ def run_scenario(installation: Installation, provider: Api, minutes: int) -> Non
         for monitor in api.items("monitors")
         for result in api.items(f"monitors/{monitor['id']}/results")
     ]
-    failed = [result["message"] for result in results if result["outcome"] != "ok"]
+    failure_messages = [result["message"] for result in results if result["outcome"] != "ok"]
     log = provider.call("GET", "/log")
     request_times = log["token_requests"]
     peak_per_minute = max(
         sum(start <= time < start + 60 for time in request_times) for start in request_times
     )
-    print(f"{len(results)} checks, {len(failed)} failed; the API refused {log['refused']} requests")
+    print(
+        f"{len(results)} checks, {len(failure_messages)} failed; the API refused {log['refused']} requests"
+    )
     print(f"{len(request_times)} token requests, at most {peak_per_minute} in a minute")
-    assert not failed, failed[:5]
+    assert not failure_messages, failure_messages[:5]
     assert len(results) >= MONITOR_COUNT * (60 * minutes // CHECK_INTERVAL_SECONDS - 2), (
         "checks are missing"
     )

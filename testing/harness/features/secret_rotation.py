@@ -73,14 +73,14 @@ def time_notification(
     wait_for(expected, lambda: len(installation.notifications) > count_before, SETTLE_TIMEOUT)
     sleep(DUPLICATE_WAIT_SECONDS)
 
-    arrived = list(installation.notifications.values())[count_before:]
+    new_notifications = list(installation.notifications.values())[count_before:]
     [incident] = installation.api.items("incidents", subject="secret")
-    assert [(notification.type, notification.incident) for notification in arrived] == [
+    assert [(notification.type, notification.incident) for notification in new_notifications] == [
         (expected, incident["id"])
-    ], arrived
+    ], new_notifications
     assert incident["severity"] == "warning", incident
-    print(f"{expected}: {arrived[0].summary}")
-    return arrived[0].arrived_at - start
+    print(f"{expected}: {new_notifications[0].summary}")
+    return new_notifications[0].arrived_at - start
 
 
 def check_sealed_vault(installation: Installation, vault: Vault) -> None:

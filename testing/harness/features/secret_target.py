@@ -90,22 +90,21 @@ class SecretTarget:
         for monitor in monitors:
             self.api.call("DELETE", monitor)
 
-        failed = [result["message"] for result in results if result["outcome"] != "ok"]
-        rejected = sum(not check.is_accepted for log in logs for check in log)
+        failure_messages = [result["message"] for result in results if result["outcome"] != "ok"]
+        rejected_count = sum(not check.is_accepted for log in logs for check in log)
         longest_gap = max(
             later - earlier
             for log in logs
             for earlier, later in pairwise([*(check.at for check in log), end])
         )
-        requests = sum(map(len, logs))
-        summary = (
-            f"{len(results)} results, {len(failed)} failed; {requests} requests, {rejected} refused"
-        )
+        request_count = sum(map(len, logs))
+        summary = f"{len(results)} results, {len(failure_messages)} failed; {request_count} requests, {rejected_count} refused"
         summary += f"; at most {longest_gap:.1f} s between two checks"
-        assert not failed and not rejected, (summary, failed[:5])
+        assert not failure_messages and not rejected_count, (summary, failure_messages[:5])
 
-        # The latest results may still be on their way.
+        # The agent may not have uploaded its latest results yet.
         assert (
-            longest_gap <= MAX_CHECK_GAP_SECONDS and len(results) >= requests - 2 * MONITOR_COUNT
+            longest_gap <= MAX_CHECK_GAP_SECONDS
+            and len(results) >= request_count - 2 * MONITOR_COUNT
         ), f"checks are missing: {summary}"
         return summary

@@ -33,7 +33,7 @@ class TokenServer(BaseHTTPRequestHandler):
 def run_scenario(installation: Installation) -> None:
     api = installation.api
     host = next(installation.target_hosts)
-    alerting = AlertReceivers(installation)
+    alert_receivers = AlertReceivers(installation)
     server = ThreadingHTTPServer((host, 0), TokenServer)
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
@@ -66,14 +66,14 @@ def run_scenario(installation: Installation) -> None:
     TOKEN_SERVER_DOWN.set()
     wait_for(
         "the alerts",
-        lambda: all_incidents_grouped() and len(alerting.alerts) >= len(SERVICES),
+        lambda: all_incidents_grouped() and len(alert_receivers.alerts) >= len(SERVICES),
         SETTLE_TIMEOUT,
     )
     assert all_verdicts_are("unknown"), "a monitor without a token has a verdict"
     TOKEN_SERVER_DOWN.clear()
     wait_for(
         "the end of the alerts",
-        lambda: all_verdicts_are("up") and not alerting.open_alerts(),
+        lambda: all_verdicts_are("up") and not alert_receivers.open_alerts(),
         SETTLE_TIMEOUT,
     )
 
@@ -82,18 +82,20 @@ def run_scenario(installation: Installation) -> None:
         *(f"{notification.type}: {notification.summary}" for notification in notifications),
         sep="\n",
     )
-    received_alerts = [(alert.service, alert.is_critical) for alert in alerting.alerts]
+    received_alerts = [(alert.service, alert.is_critical) for alert in alert_receivers.alerts]
     # Alertmanager gets an alert for each monitor, and groups them itself.
     counts = [received_alerts.count((service, True)) for service in ("pagerduty", "opsgenie")]
     assert counts == [1, 1] and set(received_alerts) == {(service, True) for service in SERVICES}, (
         f"the alerts are {received_alerts}"
     )
-    opened = [
+    opening_summaries = [
         notification.summary
         for notification in notifications
         if notification.type == "incident.opened"
     ]
-    assert len(opened) == 1 and address in opened[0], f"the notifications are {opened}"
+    assert len(opening_summaries) == 1 and address in opening_summaries[0], (
+        f"the notifications are {opening_summaries}"
+    )
 
 
 def main() -> int:

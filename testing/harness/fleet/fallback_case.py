@@ -17,7 +17,7 @@ from .shell import ShellCase
 
 CHANNEL_KINDS = ("webhook", "slack", "ntfy", "pagerduty")
 CANARY_SECRET = "planted7f3a9c1e"
-# An alert is due after the fallback delay, and must arrive within the margin. Both are in seconds.
+# In seconds. An alert must arrive at most `DELIVERY_MARGIN` after `FALLBACK_DELAY` has elapsed.
 FALLBACK_DELAY = 30
 DELIVERY_MARGIN = 30
 ALERT_TEXT = "[FALLBACK] remote has been unable to reach HyperVerge since"

@@ -43,14 +43,18 @@ def random_monitor(rng, name):
     policy = random_subset(
         rng, quorum=rng.choice(["ALL", 1]), failure_rate="off", fail_after=rng.choice([2, 3])
     )
-    shared = random_subset(
+    common_fields = random_subset(
         rng,
         interval=rng.choice([60, "1h 30m"]),
         labels={"v": rng.choice(LABEL_VALUES)},
         policy=policy,
         runbook=None,
     )
-    return {"kind": rng.choice(["Monitor", "monitor"]), "name": name} | rng.choice(choices) | shared
+    return (
+        {"kind": rng.choice(["Monitor", "monitor"]), "name": name}
+        | rng.choice(choices)
+        | common_fields
+    )
 
 
 def random_window(rng, name):
@@ -82,7 +86,7 @@ def random_channel(rng, name):
 def random_resources(rng, prefix, monitors):
     """Returns resources of every kind, with `${` escaped so that no variable is expanded."""
     names = [f"{prefix}-{number}" for number in range(monitors)]
-    part = {"name": "Part"} | random_subset(rng, monitors=names[0], state="UP")
+    component = {"name": "Part"} | random_subset(rng, monitors=names[0], state="UP")
     page = {"kind": "status-page", "name": prefix, "title": "${Shop}"}
     return escape_variables(
         [
@@ -95,7 +99,7 @@ def random_resources(rng, prefix, monitors):
             | random_subset(
                 rng,
                 published=True,
-                groups=[{"name": "Group", "parts": [part]}],
+                groups=[{"name": "Group", "parts": [component]}],
                 networks="2001:DB8::1/128",
             ),
         ]
@@ -104,7 +108,7 @@ def random_resources(rng, prefix, monitors):
 
 def escape_variables(value):
     if isinstance(value, dict):
-        return {name: escape_variables(inner) for name, inner in value.items()}
+        return {name: escape_variables(child) for name, child in value.items()}
     if isinstance(value, list):
         return [escape_variables(item) for item in value]
     return value.replace("${", "$${") if isinstance(value, str) else value

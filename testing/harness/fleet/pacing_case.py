@@ -31,8 +31,8 @@ class PacingCase(ShellCase):
 
     def start_nginx(self, burst: int) -> None:
         """Allows 10 requests per second, and returns HTTP 503 while the file `broken` exists."""
-        kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-        temp_paths = "".join(f"{kind}_temp_path {self.directory};" for kind in kinds)
+        temp_path_kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+        temp_paths = "".join(f"{kind}_temp_path {self.directory};" for kind in temp_path_kinds)
         config = self.directory / "nginx.conf"
         config.write_text(f"""
             daemon off; master_process off; pid {self.directory}/nginx.pid; events {{}}
@@ -60,9 +60,13 @@ class PacingCase(ShellCase):
         wait_for("the monitors to be up", lambda: self.verdicts() == {"up"})
 
     def apply_monitors(self, count: int, **fields: object) -> None:
-        shared = {"kind": "Monitor", "http": {"auth": {"bearer": "{{secret.key}}"}}, **fields}
+        common_fields = {
+            "kind": "Monitor",
+            "http": {"auth": {"bearer": "{{secret.key}}"}},
+            **fields,
+        }
         resources = [
-            {**shared, "name": f"api-{n}", "target": f"http://{self.nginx_address}/{n}"}
+            {**common_fields, "name": f"api-{n}", "target": f"http://{self.nginx_address}/{n}"}
             for n in range(count)
         ]
         self.api.call("POST", "apply", {"source": "api", "resources": resources})
@@ -84,17 +88,17 @@ class PacingCase(ShellCase):
         return [request for request in requests if request.at >= since]
 
     def wait_for_checks(self, since: float | None = None) -> None:
-        """Waits until every region has checked every monitor since the given time, or from now on."""
+        """Waits until every region has checked every monitor after `since`, which defaults to now."""
         start = time.time() if since is None else since
 
         def is_complete() -> bool:
-            checked = {(request.monitor, request.region) for request in self.requests(start)}
-            return len(checked) >= len(self.monitor_ids) * len(self.installation.agents)
+            checked_pairs = {(request.monitor, request.region) for request in self.requests(start)}
+            return len(checked_pairs) >= len(self.monitor_ids) * len(self.installation.agents)
 
         wait_for("a check of each monitor", is_complete)
 
     def peak_request_count(self, seconds: float, since: float = 0) -> int:
-        """Returns the most requests that arrived within `seconds`."""
+        """Returns the highest number of requests in any window of `seconds`."""
         times = [request.at for request in self.requests(since)]
         return max(sum(start <= at < start + seconds for at in times) for start in times)
 

@@ -63,7 +63,7 @@ class Router(Namespace):
         super().__init__(stack)
         self.address = address
         self.address_v6 = str(ip_address(address_v6))
-        # Without duplicate address detection, IPv6 works at once.
+        # Disable duplicate address detection, so that IPv6 addresses are usable immediately.
         script = (
             "cd /proc/sys/net; echo 1 >ipv4/ip_forward; cd ipv6/conf; "
             "echo 1 >all/forwarding; echo 0 >default/accept_dad"

@@ -23,7 +23,7 @@ class ShellCase(FleetCase):
         }
 
     def shell(self, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:
-        completed = subprocess.run(
+        process = subprocess.run(
             ["bash", "-o", "pipefail", "-c", command],
             cwd=self.directory,
             env=self.environment,
@@ -33,7 +33,5 @@ class ShellCase(FleetCase):
             check=False,
             timeout=TIMEOUT,
         )
-        self.assertEqual(
-            completed.returncode, code, f"{command}\n{completed.stdout}{completed.stderr}"
-        )
-        return completed
+        self.assertEqual(process.returncode, code, f"{command}\n{process.stdout}{process.stderr}")
+        return process

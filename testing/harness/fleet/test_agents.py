@@ -14,8 +14,8 @@ class Agents(FleetCase):
     def test_revoked_agent_reports_revocation_and_deletes_assignments(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        shop = self.create_monitor("shop")
-        wait_for("a result", lambda: self.results(shop))
+        monitor_id = self.create_monitor("shop")
+        wait_for("a result", lambda: self.results(monitor_id))
         self.assertRegex(agent.call("doctor").stdout, r"ok +standing")
         self.assertEqual(agent.call("status").returncode, 0)
 
@@ -34,11 +34,11 @@ class Agents(FleetCase):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
         agent.shut_down()
-        clone = self.installation.new_agent()
-        shutil.copytree(agent.state_dir, clone.state_dir)
+        cloned_agent = self.installation.new_agent()
+        shutil.copytree(agent.state_dir, cloned_agent.state_dir)
         self.create_monitor("shop")
         agent.start()
-        clone.start()
+        cloned_agent.start()
         wait_for(
             "the quarantine", lambda: self.installation.get_agent(agent)["state"] == "quarantined"
         )
@@ -54,7 +54,7 @@ class Agents(FleetCase):
         agent.enrol(self.installation.create_enrolment_token("here"))
         blocking_dir = agent.state_dir / "assignments/current.new"
         blocking_dir.mkdir(parents=True)
-        shop = self.create_monitor("shop")
+        monitor_id = self.create_monitor("shop")
         agent.start()
         wait_for("the agent's assignment", lambda: self.installation.get_agent(agent)["monitors"])
 
@@ -65,13 +65,13 @@ class Agents(FleetCase):
         )
 
         blocking_dir.rmdir()
-        wait_for("a result", lambda: self.results(shop))
+        wait_for("a result", lambda: self.results(monitor_id))
 
     @pytest.mark.slow
     def test_agent_follows_the_control_plane_to_a_new_address(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        shop = self.create_monitor("shop")
+        monitor_id = self.create_monitor("shop")
         new_address = free_address(self.host)
         self.control_plane.stop(kill=False)
         self.control_plane.configure(
@@ -85,20 +85,21 @@ class Agents(FleetCase):
 
         agent.shut_down()
         agent.start()
-        self.wait_for_new_result(shop, 20, "the last address serves until the new one works")
+        self.wait_for_new_result(monitor_id, 20, "the last address serves until the new one works")
 
         self.control_plane.stop(kill=False)
         self.installation.new_control_plane(new_address).start_and_wait()
         self.api.address = new_address
-        self.wait_for_new_result(shop, 20, "the new address")
+        self.wait_for_new_result(monitor_id, 20, "the new address")
 
     @pytest.mark.campaign
     def test_watchdog_pings_stop_without_results(self):
         self.start_control_plane({"watchdog.url": f"http://{self.installation.webhook}/watchdog"})
         agent = self.installation.connect_agent("here")
-        shop = self.create_monitor("shop")
+        monitor_id = self.create_monitor("shop")
         wait_for(
-            "a result and a call", lambda: self.results(shop) and "/watchdog" in self.notifications
+            "a result and a call",
+            lambda: self.results(monitor_id) and "/watchdog" in self.notifications,
         )
 
         agent.process.kill()

@@ -60,7 +60,7 @@ class ApiFiles(ShellCase):
         self.shell(f"{IMPORT_COMMAND} --value id=7 --exclude /own --prefix s && rm m/s-four.yaml")
         self.shell("echo 'interval: 5m # It is slow.' >> m/s-one.yaml")
         self.apply_and_get_enabled()
-        before = self.api.call("GET", "monitors/s-one")["id"]
+        original_id = self.api.call("GET", "monitors/s-one")["id"]
         self.write_openapi(
             {"/a/{id}": "first", "/v2/b": "two", "/d": "four", "/e": "five", "/own": "own"}
         )
@@ -78,10 +78,10 @@ class ApiFiles(ShellCase):
             {"s-first": True, "s-two": True, "s-three": False, "s-five": True},
         )
 
-        renamed = self.api.call("GET", "monitors/s-first")
+        renamed_monitor = self.api.call("GET", "monitors/s-first")
         self.assertEqual(
-            (renamed["id"], renamed["interval"], renamed["target"]),
-            (before, "5m", f"http://{self.target}/a/7"),
+            (renamed_monitor["id"], renamed_monitor["interval"], renamed_monitor["target"]),
+            (original_id, "5m", f"http://{self.target}/a/7"),
         )
         self.assertIn("# It is slow.", (self.directory / "m/s-first.yaml").read_text())
 
@@ -97,12 +97,12 @@ class ApiFiles(ShellCase):
             f"{IMPORT_COMMAND} --prefix s && {APPLY_COMMAND} && "
             "mkdir m/team && mv m/s-one.yaml m/team/mine.yml"
         )
-        before = self.api.call("GET", "monitors/s-one")["id"]
+        original_id = self.api.call("GET", "monitors/s-one")["id"]
         for name in ("two", "three"):
             self.write_openapi({"/a": name})
             self.shell("mv api.json moved.json && hyperverge import openapi moved.json --into m")
         self.assertEqual(self.apply_and_get_enabled(), {"s-three": True})
-        self.assertEqual(self.api.call("GET", "monitors/s-three")["id"], before)
+        self.assertEqual(self.api.call("GET", "monitors/s-three")["id"], original_id)
         self.assertIn("s-three", (self.directory / "m/team/mine.yml").read_text())
 
     def test_second_list_import_keeps_names_and_active_monitors(self) -> None:
@@ -186,13 +186,15 @@ class ApiFiles(ShellCase):
         report = self.import_requests([login, *map(self.postman_request, "bcd")], "--all-methods")
         self.assertIn("every check sends login (POST /login)", report)
 
-        changed = [
+        changed_requests = [
             self.postman_request("b", script="eval(tests)"),
             self.postman_request("c", query="?{{id}}"),
             self.postman_request("d", "DELETE"),
         ]
-        added = {"name": "Admin", "item": [self.postman_request("b", "POST")]}
-        self.assertIn("kept active: a-b", self.import_requests([login, *changed, added]))
+        added_folder = {"name": "Admin", "item": [self.postman_request("b", "POST")]}
+        self.assertIn(
+            "kept active: a-b", self.import_requests([login, *changed_requests, added_folder])
+        )
         self.assertEqual(
             {name for name, enabled in self.apply_and_get_enabled().items() if enabled},
             {"a-login", "a-b", "a-c", "a-d"},
@@ -205,45 +207,60 @@ class ApiFiles(ShellCase):
 
     def test_write_approval_stays_with_its_request(self) -> None:
         self.start_with_cli()
-        pay, search, delete = (
+        pay_request, search_request, delete_request = (
             self.postman_request(path, "POST") | {"name": "New"}
             for path in ("pay", "rpc?search", "rpc?delete")
         )
-        self.import_requests([pay, search, delete], "--allow-write 'New #2'")
-        approved = self.active_files()
-        self.assertEqual(["rpc?search" in text for text in approved.values()], [True])
-        for items in ([search, pay, delete], [pay, delete, search]):
+        self.import_requests(
+            [pay_request, search_request, delete_request], "--allow-write 'New #2'"
+        )
+        approved_files = self.active_files()
+        self.assertEqual(["rpc?search" in text for text in approved_files.values()], [True])
+        for items in (
+            [search_request, pay_request, delete_request],
+            [pay_request, delete_request, search_request],
+        ):
             self.assertNotIn("not written", self.import_requests(items))
-            self.assertEqual(self.active_files(), approved)
+            self.assertEqual(self.active_files(), approved_files)
 
         self.import_requests([self.postman_request("login", "POST")], "--allow-write login")
-        approved = self.active_files()
+        approved_files = self.active_files()
         header = [{"key": "x-http-method-override", "value": "DELETE"}]
-        override = {"name": "b", "request": {"url": f"http://{self.target}/b", "header": header}}
+        override_request = {
+            "name": "b",
+            "request": {"url": f"http://{self.target}/b", "header": header},
+        }
         self.assertIn(
-            "would now send POST /pay", self.import_requests([pay | {"name": "login"}, override])
+            "would now send POST /pay",
+            self.import_requests([pay_request | {"name": "login"}, override_request]),
         )
-        self.assertEqual(self.active_files(), approved)
+        self.assertEqual(self.active_files(), approved_files)
 
     def test_renamed_flow_keeps_its_history_and_cleanup(self) -> None:
         self.start_with_cli()
-        create = self.postman_request(
+        create_request = self.postman_request(
             "orders", "POST", script="pm.environment.set('id', pm.response.json().id)"
         )
-        read, delete = (
+        read_request, delete_request = (
             self.postman_request("orders/{{id}}", method) | {"name": method}
             for method in ("GET", "DELETE")
         )
-        self.import_requests([create, read, delete], "--all-methods")
+        self.import_requests([create_request, read_request, delete_request], "--all-methods")
 
-        renamed = [create, read | {"name": "Read"}, delete | {"name": "Tidy"}]
-        self.assertIn("renamed: a-get to a-read", self.import_requests(renamed))
+        renamed_requests = [
+            create_request,
+            read_request | {"name": "Read"},
+            delete_request | {"name": "Tidy"},
+        ]
+        self.assertIn("renamed: a-get to a-read", self.import_requests(renamed_requests))
         files = self.active_files()
         self.assertEqual(
             {name for name, text in files.items() if "Tidy" in text}, {"a-orders", "a-read"}
         )
 
-        self.assertIn("would no longer delete what it creates", self.import_requests(renamed[:2]))
+        self.assertIn(
+            "would no longer delete what it creates", self.import_requests(renamed_requests[:2])
+        )
         self.assertEqual(self.active_files(), files)
 
     def test_repeated_list_import_keeps_a_manual_pause(self) -> None:

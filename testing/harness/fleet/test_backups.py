@@ -42,47 +42,49 @@ class Backups(FleetCase):
         os.kill(self.control_plane.pid, signal.SIGHUP)
 
     def fill_disk(self, free_bytes: int) -> Path:
-        filler = self.disk / "filler"
-        filler.write_bytes(bytes(shutil.disk_usage(self.disk).free - free_bytes))
-        return filler
+        filler_file = self.disk / "filler"
+        filler_file.write_bytes(bytes(shutil.disk_usage(self.disk).free - free_bytes))
+        return filler_file
 
     def test_backup_under_load_restores_elsewhere(self) -> None:
         self.start_control_plane(self.schedule)
         self.installation.connect_agent("here")
-        shop = self.create_monitor(
+        monitor_id = self.create_monitor(
             "shop", http={"headers": {"authorization": "Bearer stored-credential"}}
         )
-        self.wait_for_new_result(shop, 10, "a result")
+        self.wait_for_new_result(monitor_id, 10, "a result")
 
         earlier_backups = set(self.backups())
-        jobs: list[str] = []
+        heartbeat_ids: list[str] = []
 
         def write_until_replaced() -> bool:
-            jobs.append(
+            heartbeat_ids.append(
                 self.api.create(
-                    "monitors", {"name": f"job-{len(jobs)}", "kind": "heartbeat", "target": "job"}
+                    "monitors",
+                    {"name": f"job-{len(heartbeat_ids)}", "kind": "heartbeat", "target": "job"},
                 )
             )
-            current = self.backups()
-            return len(current) == 2 and earlier_backups.isdisjoint(current)
+            current_backups = self.backups()
+            return len(current_backups) == 2 and earlier_backups.isdisjoint(current_backups)
 
         wait_for("two newer backups", write_until_replaced)
-        # A backup that opened the database as a plain file would have released SQLite's locks.
+        # Check that SQLite still holds its locks. They are lost if the backup opens the database as
+        # a plain file.
         output = self.control_plane.run("restore", "--replace", self.manual_backup(), code=1)
         self.assertIn("is using the database", output)
 
         self.control_plane.shut_down()
 
         (self.directory / "other").mkdir()
-        other = self.enterContext(
+        other_installation = self.enterContext(
             closing(Installation(BIN_DIR, self.directory / "other", PASSPHRASE_SETTING))
         )
-        other.control_plane.run("restore", self.backups()[-1])
-        other.control_plane.start_and_wait()
-        other.api.log_in()
-        restored = {monitor["id"] for monitor in other.api.items("monitors")}
-        self.assertEqual(restored, {shop, *jobs[: len(restored) - 1]})
-        self.assertTrue(other.api.items(f"monitors/{shop}/results"))
+        other_installation.control_plane.run("restore", self.backups()[-1])
+        other_installation.control_plane.start_and_wait()
+        other_installation.api.log_in()
+        restored_ids = {monitor["id"] for monitor in other_installation.api.items("monitors")}
+        self.assertEqual(restored_ids, {monitor_id, *heartbeat_ids[: len(restored_ids) - 1]})
+        self.assertTrue(other_installation.api.items(f"monitors/{monitor_id}/results"))
 
     def manual_backup(self) -> Path:
         self.control_plane.run("backup", self.directory / "manual")
@@ -95,13 +97,13 @@ class Backups(FleetCase):
             for leftover in [*self.disk.glob("*.incomplete*"), *self.backups()[:-2]]:
                 leftover.unlink()
             older_backups = {path: path.read_bytes() for path in self.backups()}
-            filler = self.fill_disk(free_bytes=0)
+            filler_file = self.fill_disk(free_bytes=0)
 
         self.wait_for_notification("not enough disk space")
         self.assertEqual({path: path.read_bytes() for path in self.backups()}, older_backups)
         self.assertGreater(self.api.metric("hyperverge_backup_failures_total"), 0)
 
-        filler.unlink()
+        filler_file.unlink()
         self.wait_for_notification("succeeded")
         self.assertEqual(len({str(notification) for notification in self.notifications}), 2)
 

@@ -87,27 +87,25 @@ class Dashboards(FleetCase):
 
     def test_all_dashboard_queries_return_data(self):
         self.start_control_plane()
-        authority = CertificateAuthority(self.directory)
-        edge = EdgeServer(self.enterContext(ExitStack()), self.host, dns_port=0)
-        edge.clients[self.host] = ClientProfile(self.host, authority.issue("shop", 90))
+        ca = CertificateAuthority(self.directory)
+        edge_server = EdgeServer(self.enterContext(ExitStack()), self.host, dns_port=0)
+        edge_server.clients[self.host] = ClientProfile(self.host, ca.issue("shop", 90))
         self.start_prometheus(
-            self.installation.connect_agent(
-                "eu-west", {"tls.ca_file": str(authority.certificate_path)}
-            )
+            self.installation.connect_agent("eu-west", {"tls.ca_file": str(ca.certificate_path)})
         )
 
         self.target = self.installation.servers.listen(
             self.host, self.handle_request, b'{"orders": 42}'
         )
-        team = {"labels": {"team": "payments"}}
+        team_fields = {"labels": {"team": "payments"}}
         self.create_monitor(
             "tls",
             kind="tls",
-            target=f"{self.host}:{edge.port}",
+            target=f"{self.host}:{edge_server.port}",
             tls={"server_name": f"www.{DOMAIN}"},
-            **team,
+            **team_fields,
         )
-        self.create_monitor("failing", notify=["hook"], **team)
+        self.create_monitor("failing", notify=["hook"], **team_fields)
 
         for name in ("payments", "other-team"):
             self.create_monitor(
@@ -115,7 +113,7 @@ class Dashboards(FleetCase):
             )
             self.api.create("objectives", {"name": name, "labels": {"team": name}, "target": 99.9})
         wait_for("Prometheus", lambda: self.prometheus.responds_ok("/-/ready"))
-        # A rate needs a sample from before the notification.
+        # Prometheus needs a sample from before the notification to calculate a rate.
         wait_for("the first scrape", lambda: self.run_query("hyperverge_build_info"))
 
         self.failing.add("failing")

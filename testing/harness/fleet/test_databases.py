@@ -87,8 +87,8 @@ class Databases(FleetCase):
     def psql_connects(self, url):
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.postgres_dir)}
         command = ["psql", "-Xw", url, "-c", "SELECT 1"]
-        completed = subprocess.run(command, env=environment, capture_output=True, check=False)
-        return completed.returncode == 0
+        process = subprocess.run(command, env=environment, capture_output=True, check=False)
+        return process.returncode == 0
 
     @pytest.mark.slow
     def test_each_sslmode_agrees_with_psql(self):
@@ -138,21 +138,23 @@ class Databases(FleetCase):
         self.assert_each_check_is_stored_once(monitor)
 
     def test_wrong_pooler_password_fails_startup(self):
-        pooler = free_address("127.0.0.1")
+        pgbouncer_address = free_address("127.0.0.1")
         file = self.postgres_dir / "pgbouncer.ini"
         (self.postgres_dir / "users").write_text('"hv" "first"\n')
         file.write_text(
             f"[databases]\nhv = host=127.0.0.1 port={self.port}\n"
             "[pgbouncer]\nlisten_addr = 127.0.0.1\n"
-            f"listen_port = {split_address(pooler)[1]}\nunix_socket_dir =\n"
+            f"listen_port = {split_address(pgbouncer_address)[1]}\nunix_socket_dir =\n"
             f"auth_type = scram-sha-256\nauth_file = {self.postgres_dir}/users\n"
         )
         self.start_server(
             [shutil.which("pgbouncer") or "/usr/sbin/pgbouncer", file], "pgbouncer.log"
         )
-        wait_for("PgBouncer", lambda: self.psql_connects(f"postgres://hv:first@{pooler}/hv"))
+        wait_for(
+            "PgBouncer", lambda: self.psql_connects(f"postgres://hv:first@{pgbouncer_address}/hv")
+        )
 
         output = self.control_plane.run(
-            "serve", "--set", f"database.url=postgres://hv:wrong@{pooler}/hv", code=1
+            "serve", "--set", f"database.url=postgres://hv:wrong@{pgbouncer_address}/hv", code=1
         )
         self.assertIn("authentication failed", output)

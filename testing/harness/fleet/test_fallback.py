@@ -47,7 +47,7 @@ class Fallback(FallbackCase):
                 "ends_at": format_timestamp(time.time() + 900),
             },
         )
-        shop = self.create_monitor("shop", timeout="5s", interval="5s")
+        monitor_id = self.create_monitor("shop", timeout="5s", interval="5s")
         self.create_monitor("silenced")
         self.wait_for_fallback_coverage(2)
 
@@ -66,7 +66,7 @@ class Fallback(FallbackCase):
             return str(
                 [
                     self.api.timeline(incident["id"])
-                    for incident in self.api.items("incidents", monitor=shop)
+                    for incident in self.api.items("incidents", monitor=monitor_id)
                 ]
             )
 
@@ -76,9 +76,11 @@ class Fallback(FallbackCase):
         self.wait_for_notification("shop")
 
     def test_credentials_only_reach_the_chosen_regions(self) -> None:
-        other = self.installation.connect_agent("other", {"egress.allow": []})
+        other_agent = self.installation.connect_agent("other", {"egress.allow": []})
         self.wait_for_fallback_coverage(0)
-        self.assertEqual([holds_credentials(self.agent), holds_credentials(other)], [True, False])
+        self.assertEqual(
+            [holds_credentials(self.agent), holds_credentials(other_agent)], [True, False]
+        )
         stdout = self.shell("hyperverge channels test pagerduty").stdout
         self.assertRegex(stdout, r"from remote \(.*\): received")
 
@@ -104,7 +106,7 @@ class Fallback(FallbackCase):
             for path in ("fallback", "channels", "audit-log", "agents")
         ]
         self.shell("hyperverge channels edit webhook --no-fallback")
-        wait_for("the credentials to be withdrawn", lambda: not holds_credentials(other))
+        wait_for("the credentials to be withdrawn", lambda: not holds_credentials(other_agent))
 
         stderr = self.shell(f"hyperverge agents revoke {self.agent.id}").stderr
         self.assertIn("held this channel's credentials", stderr)

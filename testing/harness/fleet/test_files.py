@@ -51,15 +51,15 @@ class Files(FleetCase):
             "text": True,
             "timeout": TIMEOUT,
         }
-        completed = subprocess.run(
+        process = subprocess.run(
             [BIN_DIR / "hyperverge", *arguments],
             env=environment,
             cwd=self.repository,
             check=False,
             **options,
         )
-        self.assertIn(completed.returncode, codes, completed.stdout[-1000:] + completed.stderr)
-        return completed
+        self.assertIn(process.returncode, codes, process.stdout[-1000:] + process.stderr)
+        return process
 
     def write(self, name, content):
         path = self.repository / name
@@ -82,11 +82,11 @@ class Files(FleetCase):
     def test_second_apply_changes_nothing_even_a_month_later(self):
         self.start_control_plane()
         resources = random_resources(self.rng, "a", MONITOR_COUNT)
-        tomorrow = {
+        future_period = {
             "starts_at": format_timestamp(time.time() + DAY),
             "ends_at": format_timestamp(time.time() + DAY + 3600),
         }
-        window = {"kind": "MaintenanceWindow", "matchers": {"monitors": "*"}} | tomorrow
+        window = {"kind": "MaintenanceWindow", "matchers": {"monitors": "*"}} | future_period
         resources += [
             window | {"name": "once"},
             window | {"name": "daily", "repeats": {"time_zone": "UTC"}},
@@ -94,38 +94,41 @@ class Files(FleetCase):
         path = self.write("all.json", resources)
         self.assertTrue(self.apply(path)["applied"])
 
-        before = self.revisions()
+        revisions_before = self.revisions()
         no_changes = {"applied": True, "unchanged": len(resources), "items": []}
-        self.assertEqual((self.apply(path), self.revisions()), (no_changes, before))
+        self.assertEqual((self.apply(path), self.revisions()), (no_changes, revisions_before))
 
         self.control_plane.stop(kill=False)
-        [library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
+        [faketime_library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
         with patch.dict(
-            os.environ, LD_PRELOAD=str(library), FAKETIME="+31d", FAKETIME_DONT_FAKE_MONOTONIC="1"
+            os.environ,
+            LD_PRELOAD=str(faketime_library),
+            FAKETIME="+31d",
+            FAKETIME_DONT_FAKE_MONOTONIC="1",
         ):
             self.control_plane.start_and_wait()
         self.api.log_in()
         self.assertNotIn("name: once", self.run_cli("export").stdout, "the window is over")
 
-        before = self.revisions()
+        revisions_before = self.revisions()
         self.run_cli("diff", "-f", path, "--prune")
-        self.assertEqual((self.apply(path), self.revisions()), (no_changes, before))
+        self.assertEqual((self.apply(path), self.revisions()), (no_changes, revisions_before))
 
     def test_export_round_trips_through_empty_installation(self):
         self.start_control_plane()
         self.apply(self.write("all.json", random_resources(self.rng, "a", MONITOR_COUNT)))
-        exported = self.run_cli("export").stdout
+        exported_yaml = self.run_cli("export").stdout
         self.run_cli("export", "--into", "exported")
         self.run_cli("diff", "-f", "exported", "--prune")
         self.assertNotRegex(
-            exported,
+            exported_yaml,
             r"(?m)^(source|id|revision|updated_at|enabled|regions):|^---\n(?!kind: \w+\nname:)",
         )
 
         self.control_plane.stop(kill=False)
         self.start_control_plane({"database.url": f"sqlite://{self.directory}/empty.db"})
-        self.apply(self.write("exported.yaml", exported))
-        self.assertEqual(self.run_cli("export").stdout, exported)
+        self.apply(self.write("exported.yaml", exported_yaml))
+        self.assertEqual(self.run_cli("export").stdout, exported_yaml)
 
     def test_source_changes_only_its_own_resources(self):
         self.start_control_plane()
@@ -155,12 +158,12 @@ class Files(FleetCase):
                 source_by_name = {
                     name: owner for name, owner in source_by_name.items() if owner != source
                 } | dict.fromkeys(names, source)
-            stored = {
+            stored_monitors = {
                 monitor["name"]: (monitor["source"], monitor["target"][-1])
                 for monitor in self.api.items("monitors")
             }
             self.assertEqual(
-                stored, {name: (owner, owner) for name, owner in source_by_name.items()}
+                stored_monitors, {name: (owner, owner) for name, owner in source_by_name.items()}
             )
 
         source = next(iter(source_by_name.values()))
@@ -181,15 +184,19 @@ class Files(FleetCase):
         stdout = self.run_cli("diff", "-f", "b", "--prune", codes=[7]).stdout
         self.assertIn("Warning: this resource may be defined in a,", stdout)
 
-        rejected = self.run_cli("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
-        self.assertNotIn("created", rejected.stdout)
-        self.assertIn("--take-over", rejected.stderr)
+        rejected_run = self.run_cli("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
+        self.assertNotIn("created", rejected_run.stdout)
+        self.assertIn("--take-over", rejected_run.stderr)
 
     def test_strict_apply_rejects_manual_resources_and_stale_revisions(self) -> None:
         self.start_control_plane()
         self.create_monitor("manual")
         self.create_monitor("unrelated")
-        manual = {"kind": "Monitor", "name": "manual", "target": f"http://{UNUSED_ADDRESS}/"}
+        manual_monitor = {
+            "kind": "Monitor",
+            "name": "manual",
+            "target": f"http://{UNUSED_ADDRESS}/",
+        }
         self.write(
             "a.json",
             {
@@ -199,15 +206,16 @@ class Files(FleetCase):
                 "config": {"url": f"http://{self.installation.webhook}/"},
             },
         )
-        self.write("b.json", manual)
+        self.write("b.json", manual_monitor)
 
-        before = self.revisions()
+        revisions_before = self.revisions()
         stderr = self.run_cli("diff", "-f", ".", "--strict", codes=[5]).stderr
         self.assertRegex(stderr, r"b.json:1: manual name.*--take-over")
 
-        [rejected] = self.apply(".", "--strict", codes=[5])["items"]
+        [rejected_item] = self.apply(".", "--strict", codes=[5])["items"]
         self.assertEqual(
-            (rejected["name"], rejected["action"], self.revisions()), ("manual", "refused", before)
+            (rejected_item["name"], rejected_item["action"], self.revisions()),
+            ("manual", "refused", revisions_before),
         )
 
         self.assertNotIn(
@@ -226,7 +234,7 @@ class Files(FleetCase):
             ]
             self.assertEqual([item["name"] for item in items], names)
 
-        self.write("b.json", manual | {"revision": 1})
+        self.write("b.json", manual_monitor | {"revision": 1})
         stderr = self.run_cli("apply", "-f", ".", "--strict", "--yes", codes=[5]).stderr
         self.assertIn("b.json:1: manual", stderr)
 
@@ -241,10 +249,10 @@ class Files(FleetCase):
             self.write("window.json", window | {"ends_at": format_timestamp(time.time() + 3600)})
         )
         for team, duration in [("b", "2h"), ("b", "4h"), ("c", "3h")]:
-            created = self.run_cli(
+            create_result = self.run_cli(
                 "maintenance", "create", "deploy", "--label", f"team={team}", "--for", duration
             )
-            self.assertRegex(created.stderr, f"Warning: .*{created.stdout.split()[0]}")
+            self.assertRegex(create_result.stderr, f"Warning: .*{create_result.stdout.split()[0]}")
 
         def schedules() -> dict[str, object]:
             return {
@@ -252,11 +260,11 @@ class Files(FleetCase):
                 for item in self.api.items("maintenance-windows")
             }
 
-        before = schedules()
+        schedules_before = schedules()
         self.run_cli("export", "--into", "exported")
         self.run_cli("validate", "-f", "exported")
         self.apply("exported")
-        self.assertEqual(schedules(), before)
+        self.assertEqual(schedules(), schedules_before)
         self.run_cli("diff", "-f", "exported", "--prune")
 
     def test_repositories_with_same_name_keep_separate_resources(self):
@@ -274,9 +282,9 @@ class Files(FleetCase):
 
         apply("git@git.test:shop/ops/monitoring.git", "a")
         apply("git@git.test:search/ops/monitoring.git", "b")
-        [rejected] = apply("git@git.test:search/ops/monitoring.git", "a", codes=[5])["items"]
+        [rejected_item] = apply("git@git.test:search/ops/monitoring.git", "a", codes=[5])["items"]
         self.assertIn(
-            "managed by the repository shop/ops/monitoring", rejected["errors"][0]["rule"]
+            "managed by the repository shop/ops/monitoring", rejected_item["errors"][0]["rule"]
         )
 
         apply("https://git.test/Shop/ops/monitoring", "c")
@@ -302,9 +310,9 @@ class Files(FleetCase):
             )
 
     def test_malformed_file_is_invalid_input(self):
-        shop = f"kind: Monitor\nname: shop\ntarget: http://{UNUSED_ADDRESS}/\n"
+        monitor_yaml = f"kind: Monitor\nname: shop\ntarget: http://{UNUSED_ADDRESS}/\n"
         report = json.loads(
-            self.run_cli("validate", "-f", self.write("a.yaml", shop), "-o", "json").stdout
+            self.run_cli("validate", "-f", self.write("a.yaml", monitor_yaml), "-o", "json").stdout
         )
         self.assertEqual(report, {"valid": True, "resources": 1, "errors": []})
 
@@ -313,35 +321,35 @@ class Files(FleetCase):
             ("notify: [a", "bracket"),
             ("intervall: 5", "known field"),
         ]:
-            completed = self.run_cli(
-                "validate", "-f", self.write("a.yaml", shop + line), "-o", "json", codes=[5]
+            process = self.run_cli(
+                "validate", "-f", self.write("a.yaml", monitor_yaml + line), "-o", "json", codes=[5]
             )
-            report = json.loads(completed.stdout)
+            report = json.loads(process.stdout)
             self.assertFalse(report["valid"])
             self.assertRegex(report["errors"][0]["field"], r"^a.yaml:\d")
             self.assertIn(cause, report["errors"][0]["rule"])
 
-        rejected = self.run_cli(
-            "apply", "-f", self.write("a.yaml", shop + "name: again"), codes=[5]
+        rejected_run = self.run_cli(
+            "apply", "-f", self.write("a.yaml", monitor_yaml + "name: again"), codes=[5]
         )
-        self.assertNotIn("DuplicateKeyPolicy", rejected.stderr)
+        self.assertNotIn("DuplicateKeyPolicy", rejected_run.stderr)
 
     def test_viewer_can_diff_with_unset_variables(self):
         self.start_control_plane()
-        shop = {
+        shop_monitor = {
             "kind": "Monitor",
             "name": "shop",
             "target": f"http://{UNUSED_ADDRESS}/",
             "http": {"auth": {"bearer": "${KEY}"}},
         }
-        hook = {
+        webhook_channel = {
             "kind": "Channel",
             "name": "hook",
             "type": "slack_webhook",
             "config": {"url": "${HOOK}"},
         }
         secret = {"kind": "Secret", "name": "KEY", "hosts": "127.0.0.1", "value": "${KEY}"}
-        path = self.write("all.json", [shop, hook, secret])
+        path = self.write("all.json", [shop_monitor, webhook_channel, secret])
         self.apply(
             path, KEY="correct-horse", HOOK=f"http://{self.installation.webhook}/services/key"
         )
@@ -353,9 +361,9 @@ class Files(FleetCase):
         self.write(
             path,
             [
-                shop | {"target": "http://127.0.0.2:9/"},
-                hook,
-                hook | {"name": "new", "type": "discord"},
+                shop_monitor | {"target": "http://127.0.0.2:9/"},
+                webhook_channel,
+                webhook_channel | {"name": "new", "type": "discord"},
                 secret,
             ],
         )
@@ -377,7 +385,7 @@ class Files(FleetCase):
             "monitor": {"timeout": "${WAIT:-5s}", "enabled": "${ON:-true}"},
             "Route": {"channels": "a"},
         }
-        hook = {
+        webhook_channel = {
             "kind": "Channel",
             "name": "b",
             "type": "${TYPE:-webhook}",
@@ -391,7 +399,7 @@ class Files(FleetCase):
         }
         resources = [
             *random_resources(self.rng, "a", MONITOR_COUNT),
-            hook,
+            webhook_channel,
             secret,
             {"kind": "Route", "name": "b", "renamed_from": "c"},
         ]
@@ -403,7 +411,7 @@ class Files(FleetCase):
         self.run_cli("validate", "-f", ".")
         self.start_control_plane()
         self.apply(".")
-        shop = {"kind": "monitor", "name": "shop", "target": f"http://{UNUSED_ADDRESS}/"}
+        shop_monitor = {"kind": "monitor", "name": "shop", "target": f"http://{UNUSED_ADDRESS}/"}
         for invalid_fields in (
             {"intervall": 5},
             {"type": "htp"},
@@ -411,8 +419,8 @@ class Files(FleetCase):
             {"http": {"redirects": "many"}},
             {"enabled": "x"},
         ):
-            path = self.write("wrong.json", [shop | invalid_fields])
-            self.assertFalse(validator.is_valid([shop | invalid_fields]), invalid_fields)
+            path = self.write("wrong.json", [shop_monitor | invalid_fields])
+            self.assertFalse(validator.is_valid([shop_monitor | invalid_fields]), invalid_fields)
             for command in ("validate", "diff"):
                 stderr = self.run_cli(command, "-f", path, codes=[5]).stderr
                 self.assertIn("wrong.json:2: shop", stderr)

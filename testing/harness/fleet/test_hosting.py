@@ -57,14 +57,14 @@ class Hosting(FleetCase):
     def test_backup_on_standard_output_can_be_restored(self):
         self.start_control_plane()
         self.create_monitor("shop")
-        program = BIN_DIR / "hyperverge-control-plane"
+        binary = BIN_DIR / "hyperverge-control-plane"
         config = ["--config", self.control_plane.config]
         environment = {
             "PATH": os.environ["PATH"],
             "HYPERVERGE_BACKUP_PASSPHRASE": "a passphrase that is long enough",
         }
         backup = subprocess.run(
-            [program, "backup", "-", *config], env=environment, capture_output=True, check=True
+            [binary, "backup", "-", *config], env=environment, capture_output=True, check=True
         )
         self.assertIn(b"standard output: database and keys", backup.stderr)
         self.assertEqual(list(self.directory.glob("*backup*")), [])
@@ -73,7 +73,7 @@ class Hosting(FleetCase):
         self.create_monitor("later")
         self.control_plane.stop(kill=False)
         subprocess.run(
-            [program, "restore", self.directory / "copy", "--replace", *config],
+            [binary, "restore", self.directory / "copy", "--replace", *config],
             env=environment,
             check=True,
         )
@@ -101,8 +101,10 @@ class HostingOnPostgres(FleetCase):
             "acme.http_listen": "",
         }
         self.start_control_plane(settings)
-        second = self.installation.new_control_plane(free_address(self.host), settings)
-        self.assertIn("supports only one API replica", second.run("serve", code=1, seconds=TIMEOUT))
+        second_replica = self.installation.new_control_plane(free_address(self.host), settings)
+        self.assertIn(
+            "supports only one API replica", second_replica.run("serve", code=1, seconds=TIMEOUT)
+        )
         self.assertTrue(self.control_plane.is_ready())
 
     def test_scheduled_backup_warns_that_it_only_contains_keys(self) -> None:

@@ -62,9 +62,11 @@ class Https(FleetCase):
         self.ca.start(http_port=CLOSED_PORT)
         self.start_control_plane()
         self.installation.connect_agent("here", {"link.transport": "websocket"})
-        shop = self.create_monitor("shop")
-        job = self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
-        old_ping_url = self.api.call("GET", f"monitors/{job}/heartbeat")["url"]
+        monitor_id = self.create_monitor("shop")
+        heartbeat_id = self.api.create(
+            "monitors", {"name": "job", "kind": "heartbeat", "target": "job"}
+        )
+        old_ping_url = self.api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"]
         self.add_page("unlisted", "unlisted.example.test")
 
         with self.installation.control_plane_stopped(kill=False):
@@ -75,7 +77,8 @@ class Https(FleetCase):
 
         path = urlsplit(old_ping_url).path
         self.assertEqual(
-            self.api.call("GET", f"monitors/{job}/heartbeat")["url"], f"https://{DOMAIN}{path}"
+            self.api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"],
+            f"https://{DOMAIN}{path}",
         )
         for url in (old_ping_url, f"https://{DOMAIN}{path}", f"http://{DOMAIN}{path}"):
             self.assertEqual(self.get(url).status, 200, url)
@@ -91,7 +94,7 @@ class Https(FleetCase):
         self.add_page("storefront", PAGE_DOMAIN)
         self.wait_for_certificate(PAGE_DOMAIN)
         wait_for("the page", lambda: b"storefront" in self.get(f"https://{PAGE_DOMAIN}/").read())
-        self.wait_for_new_result(shop, 20, "results after the switch")
+        self.wait_for_new_result(monitor_id, 20, "results after the switch")
         self.assertEqual(self.ca.order_count(), 2)
 
     @pytest.mark.slow
@@ -115,13 +118,15 @@ class Https(FleetCase):
 
     def test_unreachable_ca_leaves_http_working_and_port_80_is_enough(self) -> None:
         self.start_control_plane()
-        job = self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
+        heartbeat_id = self.api.create(
+            "monitors", {"name": "job", "kind": "heartbeat", "target": "job"}
+        )
         with self.installation.control_plane_stopped(kill=False):
             self.control_plane.configure({"acme.domain": DOMAIN})
         self.wait_for_notification("the CA is unreachable")
         self.assertIn(
             f"http://{self.installation.address}/",
-            self.api.call("GET", f"monitors/{job}/heartbeat")["url"],
+            self.api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"],
         )
 
         self.ca.start(tls_port=CLOSED_PORT)

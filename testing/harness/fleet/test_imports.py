@@ -110,8 +110,8 @@ class DnsHandler(BaseRequestHandler):
             struct.pack("!HHHIH", 0xC00C, 1, 1, 60, 4) + socket.inet_aton(f"192.0.2.{n}")
             for n in (1, 2)
         ]
-        head = message[:2] + struct.pack("!5H", 0x8180, 1, len(records), 0, 0)
-        udp_socket.sendto(head + question + b"".join(records), self.client_address)
+        header = message[:2] + struct.pack("!5H", 0x8180, 1, len(records), 0, 0)
+        udp_socket.sendto(header + question + b"".join(records), self.client_address)
 
 
 def blackbox_modules():
@@ -230,8 +230,8 @@ class Imports(FleetCase):
             ("import", "blackbox", source_path, "--into", output_dir),
             ("apply", "-f", output_dir, "--source", "old", "--yes"),
         ):
-            completed = self.run_cli(*arguments)
-            self.assertEqual(completed.returncode, 0, completed.stderr)
+            process = self.run_cli(*arguments)
+            self.assertEqual(process.returncode, 0, process.stderr)
 
         self.installation.connect_agent("here")
         wait_for("the exporter", lambda: exporter.responds_ok("/-/healthy"))
@@ -268,6 +268,6 @@ class Imports(FleetCase):
 
         source_path.write_text("web: { port: 8080 }")
         for source_format in "gatus", "blackbox", "uptime-kuma":
-            completed = self.run_cli("import", source_format, source_path)
-            self.assertEqual(completed.returncode, 1)
-            self.assertIn("no importable monitors", completed.stderr)
+            process = self.run_cli("import", source_format, source_path)
+            self.assertEqual(process.returncode, 1)
+            self.assertIn("no importable monitors", process.stderr)

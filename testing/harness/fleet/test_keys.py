@@ -25,7 +25,7 @@ class Keys(FleetCase):
     def test_each_key_rotates_without_a_lost_result(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        shop = self.create_monitor("shop", http=HTTP_WITH_SECRET, regions=["here"])
+        shop_id = self.create_monitor("shop", http=HTTP_WITH_SECRET, regions=["here"])
         early_token = self.installation.create_enrolment_token("early")
         stolen_keys = shutil.copytree(self.directory / "keys", self.directory / "stolen")
         for kind in KEY_KINDS:
@@ -60,7 +60,7 @@ class Keys(FleetCase):
         )
 
         self.checks = [check for check in self.checks if check[0] == "shop"]
-        self.assert_each_check_is_stored_once(shop)
+        self.assert_each_check_is_stored_once(shop_id)
         output = self.control_plane.run("check-config", f"--set=keys.dir={stolen_keys}", code=1)
         self.assertIn("link, assignment, session, wrapping", output)
 
@@ -139,20 +139,20 @@ class Keys(FleetCase):
     def test_agent_key_rotation_keeps_spooled_results(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        shop = self.create_monitor("shop")
-        wait_for("a result", lambda: self.results(shop))
+        shop_id = self.create_monitor("shop")
+        wait_for("a result", lambda: self.results(shop_id))
 
-        clone = self.installation.new_agent()
+        cloned_agent = self.installation.new_agent()
         shutil.copytree(
-            agent.state_dir, clone.state_dir, ignore=shutil.ignore_patterns("spool", "*.new")
+            agent.state_dir, cloned_agent.state_dir, ignore=shutil.ignore_patterns("spool", "*.new")
         )
         self.assertEqual(agent.call("rotate-key").returncode, 0)
-        self.assertIn("key has been rotated", clone.call("doctor").stdout)
+        self.assertIn("key has been rotated", cloned_agent.call("doctor").stdout)
         wait_for(
             "the agent to load the new key",
             lambda: "loaded a new agent key" in agent.log.read_text(),
         )
-        self.wait_for_new_result(shop, 20, "results with the second key")
+        self.wait_for_new_result(shop_id, 20, "results with the second key")
 
         self.control_plane.stop(kill=False)
         wait_for("waiting results", lambda: agent.status().get("waiting_batches", 0) > 1)
@@ -160,8 +160,8 @@ class Keys(FleetCase):
         self.control_plane.start_and_wait()
         third_key_id = agent.call("rotate-key").stdout.split()[-1]
         agent.start()
-        self.wait_for_new_result(shop, 20, "results with the third key")
-        self.assert_each_check_is_stored_once(shop)
+        self.wait_for_new_result(shop_id, 20, "results with the third key")
+        self.assert_each_check_is_stored_once(shop_id)
         self.assertEqual(
             [(agent["id"], agent["key_id"]) for agent in self.api.items("agents")],
             [(agent.id, third_key_id)],
@@ -171,30 +171,34 @@ class Keys(FleetCase):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
         (self.directory / "passphrase").write_text("a long enough passphrase")
-        backup = ("--passphrase-file", self.directory / "passphrase", self.directory / "backup")
-        self.control_plane.run("backup", *backup)
+        backup_arguments = (
+            "--passphrase-file",
+            self.directory / "passphrase",
+            self.directory / "backup",
+        )
+        self.control_plane.run("backup", *backup_arguments)
         self.assertEqual(agent.call("rotate-key").returncode, 0)
 
         agent.shut_down()
         self.control_plane.stop(kill=False)
-        self.control_plane.run("restore", "--replace", *backup)
+        self.control_plane.run("restore", "--replace", *backup_arguments)
         self.control_plane.start_and_wait()
         self.api.log_in()
-        rejected = agent.call("enroll", self.installation.create_enrolment_token("here"))
-        self.assertIn("delete the contents", rejected.stdout + rejected.stderr)
+        rejected_enrolment = agent.call("enroll", self.installation.create_enrolment_token("here"))
+        self.assertIn("delete the contents", rejected_enrolment.stdout + rejected_enrolment.stderr)
         self.assertEqual([agent["id"] for agent in self.api.items("agents")], [agent.id])
 
     @pytest.mark.slow
     def test_reset_keeps_monitors_and_lists_what_is_lost(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        shop = self.create_monitor("shop")
-        private = self.create_monitor("private", http=HTTP_WITH_SECRET)
-        wait_for("results", lambda: self.results(shop) and self.results(private))
+        shop_id = self.create_monitor("shop")
+        private_monitor_id = self.create_monitor("private", http=HTTP_WITH_SECRET)
+        wait_for("results", lambda: self.results(shop_id) and self.results(private_monitor_id))
         output = self.control_plane.run("keys", "reset", "--yes", code=1)
         self.assertIn("stop the control plane", output)
 
-        before = self.results(shop)[-1]
+        previous_result = self.results(shop_id)[-1]
         self.control_plane.stop(kill=False)
         self.assertIn("No keys are missing", self.control_plane.run("keys", "reset", "--yes"))
 
@@ -215,17 +219,22 @@ class Keys(FleetCase):
         self.control_plane.start_and_wait()
         self.api.log_in()
         agent.enrol(self.installation.create_enrolment_token("here"))
-        self.wait_for_new_result(shop, TIMEOUT, "results after the new enrolment")
-        self.assertIn(before, self.results(shop))
+        self.wait_for_new_result(shop_id, TIMEOUT, "results after the new enrolment")
+        self.assertIn(previous_result, self.results(shop_id))
         wait_for(
             "the unknown verdict",
-            lambda: self.api.call("GET", f"monitors/{private}")["state"]["verdict"] == "unknown",
+            lambda: (
+                self.api.call("GET", f"monitors/{private_monitor_id}")["state"]["verdict"]
+                == "unknown"
+            ),
             20,
         )
 
-        self.api.call("PATCH", f"monitors/{private}", {"http": HTTP_WITH_SECRET})
-        revision = self.api.call("GET", f"monitors/{private}")["revision"]
+        self.api.call("PATCH", f"monitors/{private_monitor_id}", {"http": HTTP_WITH_SECRET})
+        revision = self.api.call("GET", f"monitors/{private_monitor_id}")["revision"]
         wait_for(
             "a check of the new revision",
-            lambda: any(result["revision"] == revision for result in self.results(private)),
+            lambda: any(
+                result["revision"] == revision for result in self.results(private_monitor_id)
+            ),
         )

@@ -31,19 +31,17 @@ class Lists(FleetCase):
         # The SMTP server is unreachable, so the console shows invitation links directly.
         self.start_control_plane({"mail.smtp_url": f"smtp://{free_address(self.host)}"})
         browser = Browser(self, "lists.mjs")
-        authority = CertificateAuthority(self.directory)
-        edge = EdgeServer(self.enterContext(ExitStack()), EDGE_HOST, dns_port=0)
-        edge.clients[self.host] = ClientProfile(DNS_RECORD, authority.issue("soon", 5))
+        ca = CertificateAuthority(self.directory)
+        edge_server = EdgeServer(self.enterContext(ExitStack()), EDGE_HOST, dns_port=0)
+        edge_server.clients[self.host] = ClientProfile(DNS_RECORD, ca.issue("soon", 5))
         for region in REGIONS:
-            self.installation.connect_agent(
-                region, {"tls.ca_file": str(authority.certificate_path)}
-            )
+            self.installation.connect_agent(region, {"tls.ca_file": str(ca.certificate_path)})
 
         started_at = time.time()
         self.create_monitor("partly", labels={"team": "shop"})
         tls_fields = {
             "kind": "tls",
-            "target": f"{EDGE_HOST}:{edge.port}",
+            "target": f"{EDGE_HOST}:{edge_server.port}",
             "tls": {"server_name": f"www.{DOMAIN}"},
         }
         self.create_monitor("expiring", **tls_fields, warn={"certificate_days": 14})
@@ -51,7 +49,7 @@ class Lists(FleetCase):
             "records",
             kind="dns",
             target=DOMAIN,
-            dns={"server": f"{EDGE_HOST}:{edge.dns_socket.getsockname()[1]}"},
+            dns={"server": f"{EDGE_HOST}:{edge_server.dns_socket.getsockname()[1]}"},
         )
         self.create_monitor("quiet", title="Shop (EU) <b>Home</b>")
         browser.expect(

@@ -120,7 +120,7 @@ class OneHost(FleetCase):
             | listeners
             | {"HYPERVERGE_AGENT_EGRES__ALLOW": "1", "WORKER_PORT": "1", "DATABASE_URL": ""}
         )
-        completed = subprocess.run(
+        completed_process = subprocess.run(
             command, capture_output=True, text=True, env=variables, timeout=TIMEOUT, check=False
         )
 
@@ -130,7 +130,7 @@ class OneHost(FleetCase):
             "HYPERVERGE_AGENT_EGRES__ALLOW",
             "WORKER_PORT is ignored",
         ):
-            self.assertIn(message, completed.stdout + completed.stderr)
+            self.assertIn(message, completed_process.stdout + completed_process.stderr)
         self.assertEqual(os.listdir(self.directory / "data"), ["one-host"])
 
     def test_registration_requires_setup_code_and_enrols_local_agent(self):
@@ -185,24 +185,26 @@ class OneHost(FleetCase):
         )
 
     def run_admin_command(self, *arguments: str) -> str:
-        database = f"database.url=sqlite://{self.directory}/data/control-plane.db"
+        database_setting = f"database.url=sqlite://{self.directory}/data/control-plane.db"
         command = [
             str(BIN_DIR / "hyperverge-control-plane"),
             *arguments,
             "--config",
             str(self.directory / "one.toml"),
             "--set",
-            database,
+            database_setting,
         ]
         variables = clean_environment() | {
             "HYPERVERGE_BACKUP_PASSPHRASE": "correct horse battery staple",
             "JWT_SECRET": JWT_SECRET,
         }
-        completed = subprocess.run(
+        completed_process = subprocess.run(
             command, capture_output=True, text=True, env=variables, check=False
         )
-        self.assertEqual(completed.returncode, 0, completed.stdout + completed.stderr)
-        return completed.stdout
+        self.assertEqual(
+            completed_process.returncode, 0, completed_process.stdout + completed_process.stderr
+        )
+        return completed_process.stdout
 
     def test_local_agent_reenrols_after_older_keys_are_restored(self) -> None:
         process = self.start_one_host()
@@ -215,14 +217,17 @@ class OneHost(FleetCase):
         backup = str(self.directory / "backup")
         self.run_admin_command("backup", backup)
 
-        enrolment = self.directory / "data/agent/enrollment.json"
-        [old_key] = json.loads(enrolment.read_text())["link_keys"]
+        enrolment_file = self.directory / "data/agent/enrollment.json"
+        [old_key] = json.loads(enrolment_file.read_text())["link_keys"]
         self.run_admin_command("keys", "rotate", "link")
-        wait_for("the new key", lambda: json.loads(enrolment.read_text())["link_keys"] != [old_key])
+        wait_for(
+            "the new key", lambda: json.loads(enrolment_file.read_text())["link_keys"] != [old_key]
+        )
 
         self.run_admin_command("keys", "retire", "link", "--force")
         wait_for(
-            "the retirement", lambda: old_key not in json.loads(enrolment.read_text())["link_keys"]
+            "the retirement",
+            lambda: old_key not in json.loads(enrolment_file.read_text())["link_keys"],
         )
 
         self.stop(process)
@@ -239,16 +244,16 @@ class OneHost(FleetCase):
 
 class InstallCommand(ShellCase):
     def test_install_command_verifies_script_and_package_checksums(self):
-        packages = self.directory / "packages"
-        self.control_plane.configure({"server.agent_packages": str(packages)})
+        packages_dir = self.directory / "packages"
+        self.control_plane.configure({"server.agent_packages": str(packages_dir)})
         self.start_with_cli()
         stderr = self.shell("hyperverge regions enrol east --line", 1).stderr
         self.assertIn("no agent packages", stderr)
 
-        packages.mkdir()
+        packages_dir.mkdir()
         content = os.urandom(200_000)
         for name in (DEB_FILENAME, "notes.txt", "hyperverge-agent_$(id)_amd64.deb"):
-            (packages / name).write_bytes(content)
+            (packages_dir / name).write_bytes(content)
 
         script = self.api.raw_request("GET", "/install/agent.sh")[1].decode()
         self.assertIn(
@@ -258,27 +263,29 @@ class InstallCommand(ShellCase):
         for name in ("notes.txt", "..%2Fcontrol-plane.db"):
             self.assertEqual(self.api.raw_request("GET", f"/install/{name}")[0], 404)
 
-        completed = self.shell("hyperverge regions enrol east --line")
-        self.assertIn("Other hosts cannot reach", completed.stderr)
+        completed_process = self.shell("hyperverge regions enrol east --line")
+        self.assertIn("Other hosts cannot reach", completed_process.stderr)
         # The unknown argument makes the script exit before it changes this host.
-        install_command = f"TMPDIR=$PWD; export TMPDIR; {completed.stdout.strip()} --nothing"
+        install_command = (
+            f"TMPDIR=$PWD; export TMPDIR; {completed_process.stdout.strip()} --nothing"
+        )
         self.assertIn("Unknown argument", self.shell(install_command, 1).stderr)
 
-        (packages / DEB_FILENAME).write_bytes(b"changed")
-        rejected = self.shell(install_command, 1)
-        self.assertIn("did NOT match", rejected.stderr)
-        self.assertNotIn("Unknown argument", rejected.stderr)
+        (packages_dir / DEB_FILENAME).write_bytes(b"changed")
+        rejected_install = self.shell(install_command, 1)
+        self.assertIn("did NOT match", rejected_install.stderr)
+        self.assertNotIn("Unknown argument", rejected_install.stderr)
 
-        piped = self.shell("hyperverge regions enrol east")
-        self.assertRegex(piped.stdout, r"\Ahvt1_\S+\n\Z")
-        self.assertEqual(piped.stderr, "")
+        piped_run = self.shell("hyperverge regions enrol east")
+        self.assertRegex(piped_run.stdout, r"\Ahvt1_\S+\n\Z")
+        self.assertEqual(piped_run.stderr, "")
 
         terminal = pty.openpty()
         for descriptor in terminal:
             self.addCleanup(os.close, descriptor)
 
         command = [BIN_DIR / "hyperverge", "regions", "enrol", "east"]
-        interactive = subprocess.run(
+        interactive_run = subprocess.run(
             command,
             stdout=terminal[1],
             stderr=subprocess.PIPE,
@@ -286,7 +293,7 @@ class InstallCommand(ShellCase):
             text=True,
             check=True,
         )
-        self.assertIn("sha256sum", interactive.stderr)
+        self.assertIn("sha256sum", interactive_run.stderr)
 
 
 class FailedStart(FleetCase):
@@ -297,11 +304,11 @@ class FailedStart(FleetCase):
 
         config = self.directory / "agent.toml"
         config.write_text(f'state_dir = "{self.directory}/agent"\n')
-        completed = subprocess.run(
+        completed_process = subprocess.run(
             [BIN_DIR / "hyperverge-agent", "run", "--config", config],
             capture_output=True,
             text=True,
             env=clean_environment(),
             check=False,
         )
-        self.assertIn("`hyperverge-agent doctor`", completed.stdout)
+        self.assertIn("`hyperverge-agent doctor`", completed_process.stdout)

@@ -36,8 +36,8 @@ class Pacing(PacingCase):
         start = time.time()
         with ThreadPoolExecutor(len(self.monitor_ids)) as pool:
             checks = pool.map(self.check_now, self.monitor_ids)
-            gate = self.api.call("POST", "tests", {"monitors": self.monitor_ids[:10]})
-        for check in [*checks, *(item["check"] for item in gate["items"])]:
+            test_run = self.api.call("POST", "tests", {"monitors": self.monitor_ids[:10]})
+        for check in [*checks, *(item["check"] for item in test_run["items"])]:
             self.assertEqual((check["verdict"], check["missing"]), ("up", []))
         self.assertGreaterEqual(time.time() - start, (30 - 5) / 2 - 1)
 
@@ -52,18 +52,18 @@ class Pacing(PacingCase):
         wait_for("all regions", lambda: all(state == "up" for state, _ in region_states()))
         (self.directory / "broken").touch()
         self.check_now(monitor)
-        before = region_states()
+        states_before = region_states()
         edited_at = time.time()
         self.api.call("PATCH", f"monitors/{monitor}", {"name": "renamed", "labels": {"tier": "1"}})
-        self.assertEqual(region_states(), before)
+        self.assertEqual(region_states(), states_before)
 
-        # If the edit had triggered a check, that check would run before this new monitor's first
-        # check.
+        # Use a new monitor as a barrier: any check triggered by the edit runs before this monitor's
+        # first check.
         later_monitor = self.create_monitor("later", interval="24h")
         wait_for("the later monitor", lambda: len(self.results(later_monitor)) >= len(REGIONS))
-        self.assertEqual((self.requests(edited_at), region_states()), ([], before))
+        self.assertEqual((self.requests(edited_at), region_states()), ([], states_before))
 
-        # The failure before the edit still counts, so one more takes the regions down.
+        # The edit preserves the failure count, so one more failed check marks each region as down.
         self.assertEqual({item["revision"] for item in self.check_now(monitor)["items"]}, {2})
         self.assertEqual({state for state, _ in region_states()}, {"down"})
 
@@ -142,7 +142,7 @@ class Pacing(PacingCase):
         self.start_monitors(60)
         self.failing.update(f"api-{n}" for n in range(40))
         sleep(90)
-        down = [
+        down_items = [
             item
             for item in self.api.items("incidents", subject="monitor")
             if item["verdict"] == "down"
@@ -152,7 +152,7 @@ class Pacing(PacingCase):
             "requests were rejected",
             flush=True,
         )
-        self.assertEqual({item["subject"]["name"] for item in down}, self.failing)
+        self.assertEqual({item["subject"]["name"] for item in down_items}, self.failing)
 
     @pytest.mark.campaign
     def test_refused_connections_send_one_grouped_alert(self):
@@ -194,18 +194,18 @@ class Pacing(PacingCase):
             ]
             return revisions, incidents, len(self.notifications)
 
-        before = stored_state()
+        state_before = stored_state()
         peak_before = self.peak_request_count(5, time.time() - 60)
         with self.installation.control_plane_stopped(kill=False):
             self.control_plane.path = BIN_DIR / self.control_plane.path.name
         sleep(190)
-        peak = self.peak_request_count(5, time.time() - 60)
+        peak_requests = self.peak_request_count(5, time.time() - 60)
         print(
-            f"most requests in five seconds: {peak_before} before the upgrade, {peak} after it",
+            f"most requests in five seconds: {peak_before} before the upgrade, {peak_requests} after it",
             flush=True,
         )
-        self.assertLess(peak, 35)
-        self.assertEqual(stored_state(), before)
+        self.assertLess(peak_requests, 35)
+        self.assertEqual(stored_state(), state_before)
 
         self.shell("hyperverge diff -f exported/monitors --source api")
 

@@ -52,28 +52,28 @@ class Paths(FleetCase):
         return monitor
 
     def test_incident_and_notification_report_last_responding_router(self) -> None:
-        far = self.add_region("far", ALLOW_TEST_NETWORKS)
-        near = self.add_region("near", ALLOW_TEST_NETWORKS)
+        far_chain = self.add_region("far", ALLOW_TEST_NETWORKS)
+        near_chain = self.add_region("near", ALLOW_TEST_NETWORKS)
         self.add_region("shy", {"egress.allow": [HOST]})
         self.add_region("strict", {"egress.trace": False})
-        near.routers[1].disable_icmp()
+        near_chain.routers[1].disable_icmp()
         self.create_checked_monitor("shop", notify=["hook"], policy={"quorum": "any"})
-        far.routers[2].drop(split_address(self.target)[1])
+        far_chain.routers[2].drop(split_address(self.target)[1])
 
         wait_for("the notification", lambda: self.notifications)
         data = self.notifications[0]["data"]
         [message] = [region["message"] for region in data["regions"] if region["region"] == "far"]
-        self.assertIn(f"Last responding router: {far.routers[1].address} (hop 2)", message)
+        self.assertIn(f"Last responding router: {far_chain.routers[1].address} (hop 2)", message)
 
         paths = self.api.call("GET", f"incidents/{data['incident_id']}")["paths"]
         self.assertEqual(
             [(path["region"], path["end"], hop_labels(path)) for path in paths],
             [
-                ("far", "no_answer", [router.address for router in far.routers[:2]]),
+                ("far", "no_answer", [router.address for router in far_chain.routers[:2]]),
                 (
                     "near",
                     "connected",
-                    [near.routers[0].address, "*", near.routers[2].address, HOST],
+                    [near_chain.routers[0].address, "*", near_chain.routers[2].address, HOST],
                 ),
                 ("shy", "connected", ["hidden", "hidden", "hidden", HOST]),
                 ("strict", "not_traced", []),

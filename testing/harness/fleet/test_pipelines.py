@@ -21,8 +21,8 @@ from .shell import ShellCase
 
 DEPLOYMENT_GUIDE = REPO_ROOT / "docs/guides/deployments.md"
 REGIONS = ("eu", "us", "asia")
-GATE_MONITOR_COUNT = 200 if IS_CAMPAIGN else 30
-GATE_GOAL_SECONDS = 15
+TESTED_MONITOR_COUNT = 200 if IS_CAMPAIGN else 30
+MAX_TEST_RUN_SECONDS = 15
 
 
 def guide_code_block(language: str) -> str:
@@ -65,14 +65,14 @@ class Pipelines(ShellCase):
         cases = ElementTree.parse(self.directory / "gate.xml").iter("testcase")
         return {case.attrib["name"]: [child.tag for child in case] for case in cases}
 
-    def start_nginx(self, stable: Deployment) -> str:
+    def start_nginx(self, stable_deployment: Deployment) -> str:
         address = free_address(self.host)
         directory = self.directory
-        kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-        (directory / "shop-servers.conf").write_text(f"server {stable.address};")
+        temp_path_kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+        (directory / "shop-servers.conf").write_text(f"server {stable_deployment.address};")
         (directory / "nginx.conf").write_text(f"""
             daemon off; error_log stderr; pid {directory}/nginx.pid; events {{}}
-            http {{ access_log off; {"".join(f"{kind}_temp_path {directory};" for kind in kinds)}
+            http {{ access_log off; {"".join(f"{kind}_temp_path {directory};" for kind in temp_path_kinds)}
                 {guide_code_block("nginx")}
                 server {{ listen {address}; location / {{ proxy_pass http://shop; }} }}
             }}""")
@@ -88,23 +88,23 @@ class Pipelines(ShellCase):
 
     def wait_for_all_traffic(self, deployment: Deployment, proxy_address: str) -> None:
         def serves_all() -> bool:
-            before = deployment.user_requests
+            requests_before = deployment.user_requests
             for _ in range(20):
                 connection = HTTPConnection(proxy_address, timeout=TIMEOUT)
                 connection.request("GET", "/")
                 connection.getresponse()
                 connection.close()
-            return deployment.user_requests - before == 20
+            return deployment.user_requests - requests_before == 20
 
         wait_for("one version to get all traffic", serves_all)
 
     @pytest.mark.slow
     def test_documented_canary_rolls_back_broken_deployment(self) -> None:
         self.start_with_cli(REGIONS)
-        stable = Deployment()
-        broken = Deployment(healthy_checks=len(REGIONS))
-        good = Deployment()
-        proxy_address = self.start_nginx(stable)
+        stable_deployment = Deployment()
+        broken_deployment = Deployment(healthy_checks=len(REGIONS))
+        healthy_deployment = Deployment()
+        proxy_address = self.start_nginx(stable_deployment)
         self.create_monitor(
             "shop",
             target=f"http://{proxy_address}/health",
@@ -114,18 +114,20 @@ class Pipelines(ShellCase):
         )
         (self.directory / "canary.sh").write_text(guide_code_block("sh host"))
 
-        completed = self.shell(f"bash canary.sh {stable.address} {broken.address}", code=8)
-        self.assertRegex(completed.stdout, r"(?s)Round 1 passed.*500.*Round 2 failed")
+        process = self.shell(
+            f"bash canary.sh {stable_deployment.address} {broken_deployment.address}", code=8
+        )
+        self.assertRegex(process.stdout, r"(?s)Round 1 passed.*500.*Round 2 failed")
         self.assertEqual(self.junit_results(), {"shop": ["failure"]})
-        self.wait_for_all_traffic(stable, proxy_address)
+        self.wait_for_all_traffic(stable_deployment, proxy_address)
 
-        self.shell(f"bash canary.sh {stable.address} {good.address} 1s")
+        self.shell(f"bash canary.sh {stable_deployment.address} {healthy_deployment.address} 1s")
         self.assertEqual(self.junit_results(), {"shop": []})
-        self.wait_for_all_traffic(good, proxy_address)
+        self.wait_for_all_traffic(healthy_deployment, proxy_address)
 
     def test_large_gate_checks_each_monitor_once_and_stores_nothing(self) -> None:
         self.start_with_cli(REGIONS)
-        paths = [f"/{number}" for number in range(GATE_MONITOR_COUNT)]
+        paths = [f"/{number}" for number in range(TESTED_MONITOR_COUNT)]
         fields = {"interval": "1h", "timeout": "10s", "labels": {"service": "shop"}}
         targets = {f"shop-{path[1:]}": f"http://{self.target}{path}" for path in paths}
         ids = {
@@ -147,31 +149,31 @@ class Pipelines(ShellCase):
         wait_for("the first regular checks", all_are_checked)
         for deployment, code in [(Deployment(), 0), (Deployment(healthy_checks=0), 8)]:
             start = time.time()
-            completed = self.shell(
+            process = self.shell(
                 "hyperverge test --label service=shop "
                 f"--base-url http://{deployment.address} -o json",
                 code,
             )
             elapsed = time.time() - start
             print(
-                f"a gate that exits with {code}: {elapsed:.1f} s (goal {GATE_GOAL_SECONDS} s)",
+                f"a gate that exits with {code}: {elapsed:.1f} s (goal {MAX_TEST_RUN_SECONDS} s)",
                 flush=True,
             )
-            self.assertLess(elapsed, GATE_GOAL_SECONDS if IS_CAMPAIGN else TIMEOUT)
-            self.assertEqual(len(json.loads(completed.stdout)["items"]), GATE_MONITOR_COUNT)
+            self.assertLess(elapsed, MAX_TEST_RUN_SECONDS if IS_CAMPAIGN else TIMEOUT)
+            self.assertEqual(len(json.loads(process.stdout)["items"]), TESTED_MONITOR_COUNT)
             self.assertEqual(
                 Counter(deployment.checks),
                 Counter((path, region) for path in paths for region in REGIONS),
             )
 
         self.api.log_in()
-        stored = Counter(
+        stored_counts = Counter(
             (ids[monitor_id], result["region"], result["outcome"])
             for monitor_id in ids
             for result in self.results(monitor_id)
         )
-        scheduled = Counter((name, region, "ok") for name, region, _ in self.checks)
-        self.assertEqual(stored - scheduled, Counter())
+        scheduled_counts = Counter((name, region, "ok") for name, region, _ in self.checks)
+        self.assertEqual(stored_counts - scheduled_counts, Counter())
         self.assertEqual(self.api.items("incidents"), [])
 
         for monitor_id in ids:
@@ -183,9 +185,9 @@ class Pipelines(ShellCase):
     def test_gate_follows_redirects_only_within_the_base_url(self) -> None:
         self.start_with_cli(("eu",))
         production = Deployment()
-        login = ThreadingHTTPServer((self.host, 0), Redirector)
+        login_server = ThreadingHTTPServer((self.host, 0), Redirector)
         canary = ThreadingHTTPServer((self.host, 0), Redirector)
-        for server in (login, canary):
+        for server in (login_server, canary):
             threading.Thread(target=server.serve_forever, daemon=True).start()
 
         production_url = f"http://{production.address}"
@@ -221,23 +223,27 @@ class Pipelines(ShellCase):
             )
             add_flow(f"flow-{name}", {"path": f"/a?{location}"})
             add_flow(
-                f"login-{name}", {"url": f"http://{self.host}:{login.server_port}/a?{location}"}
+                f"login-{name}",
+                {"url": f"http://{self.host}:{login_server.server_port}/a?{location}"},
             )
 
         (self.directory / "shop.json").write_text(json.dumps(monitors))
-        completed = self.shell(
+        process = self.shell(
             f"hyperverge test -f shop.json --base-url {base_url} --junit gate.xml", 8
         )
-        failed = {
+        failing_names = {
             f"{kind}-{name}"
             for kind in ("http", "flow", "login")
             for name in ("production", "above", "later")
         } - {"login-above"}
         self.assertEqual(
             self.junit_results(),
-            {monitor["name"]: ["failure"] * (monitor["name"] in failed) for monitor in monitors},
+            {
+                monitor["name"]: ["failure"] * (monitor["name"] in failing_names)
+                for monitor in monitors
+            },
         )
-        self.assertIn(f"that is outside {base_url}", completed.stdout)
+        self.assertIn(f"that is outside {base_url}", process.stdout)
         self.assertEqual(production.checks, [])
 
     def test_file_gate_reports_errors_and_rejects_empty_selection(self) -> None:
@@ -261,15 +267,15 @@ class Pipelines(ShellCase):
 
     def test_cli_output_and_exit_codes_work_in_scripts(self) -> None:
         self.start_with_cli(("eu",))
-        broken = f"http://{Deployment(healthy_checks=-1).address}/"
+        broken_url = f"http://{Deployment(healthy_checks=-1).address}/"
         self.shell(
-            f"hyperverge monitors create shop {broken} "
+            f"hyperverge monitors create shop {broken_url} "
             "--set 'expect.body=Order #1' --set labels.tier=1.10"
         )
-        [shop] = json.loads(
+        [shop_monitor] = json.loads(
             self.shell("hyperverge monitors list --label tier=1.10 -o json").stdout
         )["items"]
-        self.assertEqual(shop["expect"]["body"], "Order #1")
+        self.assertEqual(shop_monitor["expect"]["body"], "Order #1")
         self.assertIn("500", self.shell("hyperverge monitors check shop", 8).stdout)
 
         self.shell(
@@ -278,7 +284,7 @@ class Pipelines(ShellCase):
         )
 
         self.shell(
-            f"hyperverge channels create pager --type webhook --set config.url={broken} | "
+            f"hyperverge channels create pager --type webhook --set config.url={broken_url} | "
             "grep whsec_"
         )
         self.shell("hyperverge channels test pager", 8)
@@ -309,5 +315,5 @@ class Pipelines(ShellCase):
             f"hyperverge login --url $HYPERVERGE_URL --email {OWNER_CREDENTIALS['email']} && hyperverge whoami"
         )
         for command in ["monitors delete shop", "logout"]:
-            self.shell(f"HYPERVERGE_URL={broken} hyperverge {command}", 3)
+            self.shell(f"HYPERVERGE_URL={broken_url} hyperverge {command}", 3)
         self.shell("hyperverge monitors show shop")

@@ -1,6 +1,4 @@
-"""Containers, clusters and firewalls: injected variables, few open files, a read-only root, and
-filtered requests.
-"""
+"""Tests restrictive platforms: injected variables, file limits, a read-only root and firewalls."""
 
 import resource
 import select
@@ -66,10 +64,10 @@ class Firewall(StreamRequestHandler):
             upstream.sendall(head)
             peers = {self.connection: upstream, upstream: self.connection}
             while True:
-                for ready in select.select(list(peers), [], [])[0]:
-                    if not (data := ready.recv(65536)):
+                for readable_socket in select.select(list(peers), [], [])[0]:
+                    if not (data := readable_socket.recv(65536)):
                         return
-                    peers[ready].sendall(data)
+                    peers[readable_socket].sendall(data)
 
 
 class Servers(FleetCase):
@@ -105,13 +103,13 @@ class Servers(FleetCase):
         )
         self.assertEqual(resource.prlimit(agent.pid, resource.RLIMIT_NOFILE), (128, 128))
 
-        # Once its backlog is full, this socket leaves connection attempts to all loopback addresses
-        # pending.
+        # This socket simulates unresponsive targets: once its backlog is full, new connections
+        # hang.
         port = self.enterContext(socket.create_server(("", 0), backlog=0)).getsockname()[1]
         network = {"addresses": [f"127.0.0.{number}" for number in range(11, 17)]}
-        healthy = self.create_monitor("healthy")
+        healthy_id = self.create_monitor("healthy")
         # With six addresses each, these monitors would need more sockets than the agent may open.
-        hanging = [
+        hanging_ids = [
             self.create_monitor(
                 f"hang-{number}",
                 target=f"http://host-{number % 4}.test:{port}/",
@@ -121,10 +119,12 @@ class Servers(FleetCase):
             )
             for number in range(24)
         ]
-        wait_for("a timeout", lambda: self.results(hanging[-1]))
-        self.wait_for_new_result(healthy, 5, "a check of the healthy target")
+        wait_for("a timeout", lambda: self.results(hanging_ids[-1]))
+        self.wait_for_new_result(healthy_id, 5, "a check of the healthy target")
 
-        results = [result for monitor in [healthy, *hanging] for result in self.results(monitor)]
+        results = [
+            result for monitor in [healthy_id, *hanging_ids] for result in self.results(monitor)
+        ]
         self.assertEqual([result for result in results if result["outcome"] == "unsupported"], [])
         self.assertIn("the limit on open files is too low", agent.log.read_text())
 

@@ -43,8 +43,8 @@ class RegionFaults(FleetCase):
         self.authority = CertificateAuthority(self.directory)
         self.edge = EdgeServer(stack, HOST)
         certificate = self.authority.issue("new", 90)
-        resolver = self.directory / "resolv.conf"
-        resolver.write_text(f"nameserver {HOST}\n")
+        resolver_file = self.directory / "resolv.conf"
+        resolver_file.write_text(f"nameserver {HOST}\n")
 
         resolver_prefix = [
             "unshare",
@@ -52,7 +52,7 @@ class RegionFaults(FleetCase):
             "sh",
             "-ec",
             'mount --bind "$0" /etc/resolv.conf; exec "$@"',
-            str(resolver),
+            str(resolver_file),
         ]
         self.chains = {}
         self.profiles = {}
@@ -166,10 +166,10 @@ class RegionFaults(FleetCase):
 
     @pytest.mark.campaign
     def test_router_drops_the_port(self):
-        *_, last_responding, dropping = self.chains[FAULTY_REGION].routers
-        dropping.drop(self.edge.port)
+        *_, last_responding_router, dropping_router = self.chains[FAULTY_REGION].routers
+        dropping_router.drop(self.edge.port)
         self.expect_on_dashboard(
             rf"[Cc]onnect.*affecting {len(MONITORS)} monitors",
             clicks=["cart is failing"],
-            details=[f"last.*{last_responding.address}"],
+            details=[f"last.*{last_responding_router.address}"],
         )

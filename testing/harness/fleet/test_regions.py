@@ -54,48 +54,52 @@ class Regions(FleetCase):
         for monitor, _, slot in list(self.checks):
             slots[monitor].append(int(slot))
 
-        irregular = {
+        irregular_slots = {
             name: monitor_slots
             for name, monitor_slots in slots.items()
             if sorted(monitor_slots) != list(range(min(monitor_slots), max(monitor_slots) + 1))
         }
-        gaps = sum(
+        gap_count = sum(
             len(set(monitor_slots)) <= max(monitor_slots) - min(monitor_slots)
-            for monitor_slots in irregular.values()
+            for monitor_slots in irregular_slots.values()
         )
         print(
-            f"{count} monitors, {len(self.checks)} checks, {gaps} with a gap, "
-            f"{len(irregular) - gaps} only with a double check"
+            f"{count} monitors, {len(self.checks)} checks, {gap_count} with a gap, "
+            f"{len(irregular_slots) - gap_count} only with a double check"
         )
-        self.assertEqual((irregular, self.notifications), ({}, []))
+        self.assertEqual((irregular_slots, self.notifications), ({}, []))
         stdout = self.installation.new_agent().call("enroll", token).stdout
         self.assertIn("limit of 6 agents", stdout)
 
     def test_monitors_move_away_from_restricted_and_draining_agents(self):
         token = self.installation.create_enrolment_token("here", uses=3)
-        restricted = self.installation.start_agent_with_token(token, {"egress.ports": [1]})
-        unrestricted = self.installation.start_agent_with_token(token)
+        restricted_agent = self.installation.start_agent_with_token(token, {"egress.ports": [1]})
+        unrestricted_agent = self.installation.start_agent_with_token(token)
         self.apply_monitors(16, "2s")
         self.wait_until_all_checked(16)
-        self.assertEqual(self.assignment_counts(restricted, unrestricted), [0, 16])
+        self.assertEqual(self.assignment_counts(restricted_agent, unrestricted_agent), [0, 16])
 
-        third = self.installation.start_agent_with_token(token)
-        self.assertTrue(self.api.call("POST", f"agents/{unrestricted.id}/drain")["draining"])
+        third_agent = self.installation.start_agent_with_token(token)
+        self.assertTrue(self.api.call("POST", f"agents/{unrestricted_agent.id}/drain")["draining"])
         wait_for(
             "the agent to drain",
-            lambda: self.assignment_counts(restricted, unrestricted, third) == [0, 0, 16],
+            lambda: (
+                self.assignment_counts(restricted_agent, unrestricted_agent, third_agent)
+                == [0, 0, 16]
+            ),
         )
 
-        self.api.call("POST", f"agents/{unrestricted.id}/resume")
+        self.api.call("POST", f"agents/{unrestricted_agent.id}/resume")
         wait_for(
-            "monitors to return to the agent", lambda: self.assignment_counts(unrestricted) != [0]
+            "monitors to return to the agent",
+            lambda: self.assignment_counts(unrestricted_agent) != [0],
         )
         self.assertEqual(self.notifications, [])
 
     @pytest.mark.slow
     def test_private_region_keeps_its_outage_through_a_rename(self):
         self.installation.connect_agent("public")
-        private = self.installation.start_agent_with_token(
+        private_agent = self.installation.start_agent_with_token(
             self.installation.create_enrolment_token("customer", private=True)
         )
         public_monitor = self.create_monitor(
@@ -110,7 +114,7 @@ class Regions(FleetCase):
             {check[:2] for check in self.checks}, {("everywhere", "public"), ("named", "customer")}
         )
         self.assertNotIn(
-            b"only-for-public", (private.state_dir / "assignments/current.set").read_bytes()
+            b"only-for-public", (private_agent.state_dir / "assignments/current.set").read_bytes()
         )
         self.assertEqual(
             [

@@ -26,10 +26,10 @@ class Replicas(FleetCase):
         self.replicas = {}
         for address, relay in self.relays.items():
             self.addCleanup(relay.server.close)
-            database = url._replace(
+            database_url = url._replace(
                 netloc=f"{url.netloc.rpartition('@')[0]}@{relay.address}"
             ).geturl()
-            settings = {"database.url": database, "link.advertise": addresses}
+            settings = {"database.url": database_url, "link.advertise": addresses}
             replica = self.installation.new_control_plane(address, settings)
             self.replicas[address] = replica
 
@@ -76,13 +76,13 @@ class Replicas(FleetCase):
 
     def simulate_migration(self, version, name):
         """Simulates a newer release's migration by adding a column to every table."""
-        tables = (
+        list_tables_sql = (
             "SELECT tablename FROM pg_tables "
             "WHERE schemaname = 'public' AND tablename <> '_sqlx_migrations'"
         )
         statements = (
             f"ALTER TABLE {table} ADD later_{version} TEXT"
-            for table in query(self.database, tables).split()
+            for table in query(self.database, list_tables_sql).split()
         )
         query(self.database, "".join(f"BEGIN; {statement}; COMMIT;" for statement in statements))
         columns = "version, description, success, checksum, execution_time"

@@ -56,8 +56,10 @@ class StartPage(FleetCase):
             self.create_monitor(name, interval="2s", timeout="2s", notify=["hook", "chat"])
         wait_for("a baseline for each monitor and region", self.has_baselines, 2 * TIMEOUT)
 
-        def expect_situation(situation, place):
-            browser.step({"situation": situation, "place": place, "began": time.time() * 1000})
+        def expect_situation(situation, region_or_channel):
+            browser.step(
+                {"situation": situation, "name": region_or_channel, "startedAt": time.time() * 1000}
+            )
 
         expect_situation("calm", HEALTHY_REGION)
         self.slow_region = SLOW_REGION
@@ -67,10 +69,12 @@ class StartPage(FleetCase):
         self.installation.agents.pop(OFFLINE_REGION).stop(kill=True)
         self.failing.add("login")
         started_at = time.time() * 1000
-        for situation, place in (
+        for situation, region_or_channel in (
             ("outage", HEALTHY_REGION),
             ("channel", "chat"),
             ("offline", OFFLINE_REGION),
         ):
-            browser.step({"situation": situation, "place": place, "began": started_at})
-        browser.expect({"situation": "sorting", "place": HEALTHY_REGION})
+            browser.step(
+                {"situation": situation, "name": region_or_channel, "startedAt": started_at}
+            )
+        browser.expect({"situation": "sorting", "name": HEALTHY_REGION})

@@ -149,10 +149,12 @@ class Tracing(FleetCase):
             {span.trace for span in collector.spans if span.name == "check"}, incident_traces
         )
 
-        failed = self.api.call(
+        failed_check = self.api.call(
             "GET", f"incidents/{incident.attributes['hyperverge.incident.id']}/evidence"
         )["failed"]
-        collector.find(service="shop", trace=failed["trace_url"].removeprefix(TRACE_URL_PREFIX))
+        collector.find(
+            service="shop", trace=failed_check["trace_url"].removeprefix(TRACE_URL_PREFIX)
+        )
         self.api.call("PATCH", f"regions/{self.api.items('regions')[0]['id']}", {"name": "europe"})
         self.assert_result_links_to_trace(monitor, check.trace)
         self.assertNotIn(SECRET.encode(), b"".join(collector.bodies))
@@ -163,10 +165,14 @@ class Tracing(FleetCase):
         self.create_monitor("plain", target=f"http://{self.target}/{SECRET}")
         collector.find(name="check", is_error=False)
         self.api.raw_request("GET", f"/{SECRET}/{SECRET}")
-        unsampled = "1" * 32
-        sampled = "2" * 32
-        parent = "3" * 16
-        for header in ("nonsense", f"00-{unsampled}-{parent}-00", f"00-{sampled}-{parent}-01"):
+        unsampled_trace_id = "1" * 32
+        sampled_trace_id = "2" * 32
+        parent_span_id = "3" * 16
+        for header in (
+            "nonsense",
+            f"00-{unsampled_trace_id}-{parent_span_id}-00",
+            f"00-{sampled_trace_id}-{parent_span_id}-01",
+        ):
             connection = HTTPConnection(self.installation.address, timeout=TIMEOUT)
             self.addCleanup(connection.close)
             connection.request(
@@ -174,13 +180,13 @@ class Tracing(FleetCase):
             )
             self.assertEqual(connection.getresponse().status, 401)
 
-        span = collector.find(trace=sampled, parent=parent)
+        span = collector.find(trace=sampled_trace_id, parent=parent_span_id)
         self.assertEqual(
             (span.name, span.attributes["http.response.status_code"]),
             ("GET /api/v1/monitors/{id}", 401),
         )
-        self.assertNotIn(unsampled, [span.trace for span in collector.spans])
-        wait_for("the trace id in the log", lambda: self.is_logged("answered", sampled))
+        self.assertNotIn(unsampled_trace_id, [span.trace for span in collector.spans])
+        wait_for("the trace id in the log", lambda: self.is_logged("answered", sampled_trace_id))
         for secret in (SECRET, self.api.token, *OWNER_CREDENTIALS.values()):
             self.assertNotIn(secret.encode(), b"".join(collector.bodies))
 
@@ -227,8 +233,8 @@ class Tracing(FleetCase):
         address = HttpServers().listen(self.host, recorder.handle_request)
         server.start()
         self.addCleanup(server.stop, 0)
-        untraced = {"name": "one", "target": f"http://{address}/"}
-        for requests, fields in (
+        untraced_monitor = {"name": "one", "target": f"http://{address}/"}
+        for request_count, fields in (
             (1, {}),
             (
                 2,
@@ -237,13 +243,15 @@ class Tracing(FleetCase):
             (1, {"kind": "websocket", "target": f"ws://{address}/"}),
             (1, {"kind": "grpc", "target": f"{self.host}:{port}"}),
         ):
-            (result,) = self.api.call("POST", "checks", untraced | TRACING_FIELDS | fields)["items"]
+            (result,) = self.api.call("POST", "checks", untraced_monitor | TRACING_FIELDS | fields)[
+                "items"
+            ]
             self.assertEqual(
                 [TRACE_URL_PREFIX + header.split("-")[1] for header in recorder.headers],
-                [result["trace_url"]] * requests,
+                [result["trace_url"]] * request_count,
             )
             recorder.headers.clear()
-        self.assertNotIn("trace_id", self.api.call("POST", "checks", untraced)["items"][0])
+        self.assertNotIn("trace_id", self.api.call("POST", "checks", untraced_monitor)["items"][0])
         self.assertEqual(recorder.headers, [None])
 
         for rule, fields in (
@@ -257,6 +265,6 @@ class Tracing(FleetCase):
             self.assertIn(
                 rule.encode(),
                 self.api.raw_request(
-                    "POST", "/api/v1/monitors", untraced | TRACING_FIELDS | fields
+                    "POST", "/api/v1/monitors", untraced_monitor | TRACING_FIELDS | fields
                 )[1],
             )

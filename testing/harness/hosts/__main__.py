@@ -38,11 +38,13 @@ def strip_build_commands(commands: str) -> str:
 
 
 def install(host: Host) -> re.Match[str]:
-    started = time.monotonic()
+    started_at = time.monotonic()
     output = host.shell(strip_build_commands(documented_commands("README.md", "## Install it")[0]))
     setup_url = SETUP_URL_PATTERN.search(output)
     require(
-        f"one command prints an address after {time.monotonic() - started:.0f} s", setup_url, output
+        f"one command prints an address after {time.monotonic() - started_at:.0f} s",
+        setup_url,
+        output,
     )
     assert setup_url
     return setup_url
@@ -84,7 +86,7 @@ def set_up_in_browser(host: Host, setup_url: re.Match[str]) -> Api:
         "PASSWORD": OWNER_CREDENTIALS["password"],
         "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
     }
-    started = time.monotonic()
+    started_at = time.monotonic()
     run(
         "env",
         *(f"{name}={value}" for name, value in variables.items()),
@@ -92,7 +94,7 @@ def set_up_in_browser(host: Host, setup_url: re.Match[str]) -> Api:
         REPO_ROOT / "testing/scenarios/console/installed.mjs",
     )
     print(
-        f"manual: a browser leads to the first alert in {time.monotonic() - started:.0f} s",
+        f"manual: a browser leads to the first alert in {time.monotonic() - started_at:.0f} s",
         flush=True,
     )
 

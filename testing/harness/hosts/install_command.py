@@ -31,9 +31,9 @@ def create_install_command(api: Api, region: str, **extra_fields: object) -> str
 
 
 def add_region(api: Api, host: Host, region: str, command: str, user: str = "root") -> None:
-    started = time.monotonic()
+    started_at = time.monotonic()
     output = host.shell(command, user=user)
-    seconds = time.monotonic() - started
+    seconds = time.monotonic() - started_at
     is_online = any(
         agent["region"] == region and agent["last_heartbeat_at"] for agent in api.items("agents")
     )
@@ -80,12 +80,12 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
             ),
         )
 
-        print_state = "cat /etc/hyperverge/*; systemctl show --property MainPID hyperverge-agent"
-        before = host.shell(print_state)
+        state_command = "cat /etc/hyperverge/*; systemctl show --property MainPID hyperverge-agent"
+        state_before = host.shell(state_command)
         output = host.shell(f"{create_install_command(api, 'other')} --allow 10.0.0.0/8")
         require(
             "a second line changes nothing",
-            host.shell(print_state) == before and "allow 10.0.0.0/8" in output,
+            host.shell(state_command) == state_before and "allow 10.0.0.0/8" in output,
             output,
         )
 

@@ -87,11 +87,15 @@ def cronsim_due_times(expression, zone):
 class Cron(unittest.TestCase):
     def test_due_times_equal_those_of_cronsim(self):
         count = 0
-        (first, last) = (int(at.timestamp()) for at in (PERIOD_START, PERIOD_END))
+        (start_timestamp, end_timestamp) = (
+            int(at.timestamp()) for at in (PERIOD_START, PERIOD_END)
+        )
         for expression, zone in product(CRON_EXPRESSIONS, ZONES + UNUSUAL_DST_ZONES):
             with self.subTest(line=expression, zone=zone):
                 expected = cronsim_due_times(expression, ZoneInfo(zone))
-                result = run(EXAMPLES_DIR / "due_times", expression, zone, first, last)
+                result = run(
+                    EXAMPLES_DIR / "due_times", expression, zone, start_timestamp, end_timestamp
+                )
                 actual = [int(timestamp) for timestamp in result.stdout.split()]
                 differences = [
                     datetime.fromtimestamp(at, ZoneInfo(zone)).isoformat()

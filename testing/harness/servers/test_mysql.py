@@ -135,20 +135,20 @@ class Mysql(ServerCase):
         client_errors = []
 
         def run_client_counting_errors():
-            before = handshake_errors()
+            errors_before = handshake_errors()
             client_succeeds = variant.reference_client()
-            client_errors.append(handshake_errors() - before)
+            client_errors.append(handshake_errors() - errors_before)
             return client_succeeds
 
         def handshake_errors():
             return int(self.run_checked(*self.root_sql_command, query).replace("NULL", "0"))
 
-        before = handshake_errors()
+        errors_before = handshake_errors()
         super().compare_with_client(
             CheckVariant(variant.monitor, run_client_counting_errors, variant.reason), pause
         )
         self.assertEqual(
-            handshake_errors() - before - sum(client_errors),
+            handshake_errors() - errors_before - sum(client_errors),
             0,
             f"errors that count against the host: {variant.monitor}",
         )
@@ -184,13 +184,13 @@ class Mysql(ServerCase):
         self.compare_and_print_version(self.build_variants(plugins, flags))
 
     def start_mariadb(self, *options):
-        install = (
+        install_options = (
             "--no-defaults",
             "--auth-root-authentication-method=normal",
             "--skip-test-db",
             "--user=root",
         )
-        self.run_checked("mariadb-install-db", *install, f"--datadir={self.directory}/data")
+        self.run_checked("mariadb-install-db", *install_options, f"--datadir={self.directory}/data")
 
         plugins = {
             "native": f"BY '{PASSWORD}'",
@@ -203,10 +203,10 @@ class Mysql(ServerCase):
             plugins,
         )
 
-        verify = ["--ssl-verify-server-cert"]
+        verify_flags = ["--ssl-verify-server-cert"]
         flags = {
-            "starttls": [*verify, f"--ssl-ca={self.certificate}"],
-            "untrusted": [*verify, f"--ssl-ca={self.untrusted_certificate}"],
+            "starttls": [*verify_flags, f"--ssl-ca={self.certificate}"],
+            "untrusted": [*verify_flags, f"--ssl-ca={self.untrusted_certificate}"],
         }
         return plugins, flags | {"none": ["--skip-ssl"]}
 

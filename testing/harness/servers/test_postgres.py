@@ -117,7 +117,7 @@ class Postgres(ServerCase):
                 "password": SPECIAL_PASSWORDS.get(user, PASSWORD),
             }
             wrong_password_reason = None if method == "trust" else "postgres_login"
-            pair = [
+            variant_pair = [
                 self.build_variant(port, login),
                 self.build_variant(
                     port, login | {"password": WRONG_PASSWORD}, wrong_password_reason
@@ -126,16 +126,16 @@ class Postgres(ServerCase):
 
             # Checks never send a cleartext password without TLS.
             if (method, security) == ("password", "none"):
-                pair = [
+                variant_pair = [
                     CheckVariant(
                         variant.monitor,
                         variant.reference_client,
                         "unsupported_spec",
                         is_unsupported=True,
                     )
-                    for variant in pair
+                    for variant in variant_pair
                 ]
-            variants += pair
+            variants += variant_pair
 
         return [
             *variants,

@@ -18,7 +18,7 @@ class Redis(ServerCase):
         """Returns the plaintext port and the TLS port."""
         plain_port = free_port()
         tls_port = free_port()
-        users = [
+        user_options = [
             "--user",
             "monitor",
             "on",
@@ -30,7 +30,7 @@ class Redis(ServerCase):
             "nopass",
             "+ping",
         ]
-        tls = [
+        tls_options = [
             "--tls-port",
             tls_port,
             "--tls-cert-file",
@@ -52,7 +52,9 @@ class Redis(ServerCase):
             "--requirepass",
             password,
         ]
-        self.start(server, *base_options, *users, *tls, ready=lambda: is_listening(tls_port))
+        self.start(
+            server, *base_options, *user_options, *tls_options, ready=lambda: is_listening(tls_port)
+        )
         return plain_port, tls_port
 
     def build_variants(self, server, client, password):

@@ -84,7 +84,7 @@ class Ssh(ServerCase):
             monitor, lambda: "Permission denied" in run(*arguments).stderr, **expectations
         )
 
-    def check_openssh(self, server, client, exchanges, pause):
+    def check_openssh(self, server, client, key_exchanges, pause):
         def variant(keys, expected_key, *options, **expectations):
             port = free_port()
             settings = [
@@ -106,7 +106,8 @@ class Ssh(ServerCase):
 
         variants = [variant([key], key) for key in HOST_KEY_TYPES]
         variants += [
-            variant(["ed25519"], "ed25519", f"KexAlgorithms={exchange}") for exchange in exchanges
+            variant(["ed25519"], "ed25519", f"KexAlgorithms={exchange}")
+            for exchange in key_exchanges
         ]
         variants += [
             variant(["ed25519", "p256", "rsa"], "rsa"),

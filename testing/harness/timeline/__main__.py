@@ -112,45 +112,43 @@ def run_rounds(
     directory.mkdir()
     rounds: list[Round] = []
     with ExitStack() as stack:
-        database = (
+        database_settings = (
             {"database.url": stack.enter_context(scratch_database(options.postgres))}
             if options.postgres
             else {}
         )
         installation = stack.enter_context(
-            closing(Installation(options.programs, directory, {**SHORT_WAITS, **database}))
+            closing(Installation(options.programs, directory, {**SHORT_WAITS, **database_settings}))
         )
         installation.open()
 
-        # A round can outlast a session's access token.
+        # Use an API token, because a session's access token could expire during a round.
         response = installation.api.call(
             "POST", "api-tokens", {"name": "timeline", "role": "admin"}
         )
         installation.api.token = response["token"]
-        alerting = AlertReceivers(installation)
+        alert_receivers = AlertReceivers(installation)
         for plan in plans:
-            current = Round(installation, alerting, plan)
-            current.run()
-            current.verify_and_retire(options.deadline)
-            finished_rounds.append(current)
+            current_round = Round(installation, alert_receivers, plan)
+            current_round.run()
+            current_round.verify_and_retire(options.deadline)
+            finished_rounds.append(current_round)
 
             failed_count = sum(
-                bool(comparison.problems) for comparison in current.comparisons.values()
+                bool(comparison.problems) for comparison in current_round.comparisons.values()
             )
-            timing = (
-                f"played {current.span.length:.0f} s, asked {time.time() - current.span.end:.0f} s"
-            )
+            timing = f"played {current_round.span.length:.0f} s, asked {time.time() - current_round.span.end:.0f} s"
             print(
                 f"round {plan.number} ({plan.event}): "
                 f"{failed_count} of {len(plan.monitors)} monitors wrong; {timing}",
                 flush=True,
             )
 
-            for earlier in rounds:
-                earlier.recheck(options.deadline)
-            rounds.append(current)
-        for earlier in rounds:
-            earlier.recheck(options.deadline)
+            for earlier_round in rounds:
+                earlier_round.recheck(options.deadline)
+            rounds.append(current_round)
+        for earlier_round in rounds:
+            earlier_round.recheck(options.deadline)
 
 
 def run_in_parallel(
@@ -179,16 +177,21 @@ def run_in_parallel(
 
 def main() -> int:
     options = parse_options()
-    started = time.monotonic()
+    started_at = time.monotonic()
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(signal_number, lambda *_: INTERRUPTED.set())
 
     # Raise the open file limit, because each monitor's target needs a listening socket.
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     events = options.event or list(installation_events.EVENTS)
-    edits = options.monitor_event or list(monitor_events.EVENTS)
+    monitor_event_names = options.monitor_event or list(monitor_events.EVENTS)
     plans = generate_rounds(
-        options.seed, options.outages, options.per_monitor, events, edits, PACES[options.pace]
+        options.seed,
+        options.outages,
+        options.per_monitor,
+        events,
+        monitor_event_names,
+        PACES[options.pace],
     )
     plans = [plan for plan in plans if options.round is None or plan.number in options.round]
     if not plans:
@@ -227,7 +230,7 @@ def main() -> int:
     usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
     cpu_seconds = sum(usage.ru_utime + usage.ru_stime for usage in usages)
     print(
-        f"The run took {time.monotonic() - started:.0f} s, "
+        f"The run took {time.monotonic() - started_at:.0f} s, "
         f"and {cpu_seconds:.0f} s of processor time."
     )
 

@@ -9,8 +9,8 @@ from .limits import MIN_UNCONFIRMED_OUTAGE, RESULT_LOSS_WINDOW
 from .log import InstallationLog, Interpretation, MonitorLog, MonitorSettings, Request
 
 STATES_BY_SEVERITY: Sequence[State] = ("up", "degraded", "down")
-# The target and the agent timestamp a check slightly differently, which matters when a gap is close
-# to `stale_after`.
+# Allows for the target and the agent recording slightly different times for a check. This matters
+# when the gap between checks is close to `stale_after`.
 TIMING_MARGIN_SECONDS = 0.5
 
 
@@ -56,12 +56,12 @@ def expected_verdicts(
             )
         return state
 
-    edits = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
-    changes = [at for track in tracks.values() for at in track.times]
+    edit_times = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
+    change_times = [at for track in tracks.values() for at in track.times]
     first_checks = [region_requests[0].at for region_requests in requests.values()]
-    times = [*edits, *changes, *first_checks, *revoked_at.values()]
+    times = [*edit_times, *change_times, *first_checks, *revoked_at.values()]
 
-    unconfirmed = StateTrack.sampled(
+    unconfirmed_track = StateTrack.sampled(
         times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down"
     )
     min_length = MIN_UNCONFIRMED_OUTAGE + (
@@ -69,7 +69,7 @@ def expected_verdicts(
     )
     long_failures = [
         span
-        for span in unconfirmed.spans("down", Span(min(times), now))
+        for span in unconfirmed_track.spans("down", Span(min(times), now))
         if span.length >= min_length
     ]
     return StateTrack.sampled(
@@ -100,7 +100,7 @@ def region_track(
     requests: Sequence[Request], log: MonitorLog, interpretation: Interpretation, now: float
 ) -> StateTrack:
     """Returns one region's state over time. A pause resets it to `none` until the next check."""
-    pauses = [
+    pause_times = [
         interpretation.effective_time(revision.api_call)
         for revision in log.revisions
         if not revision.settings.enabled
@@ -108,7 +108,7 @@ def region_track(
     margin = (
         TIMING_MARGIN_SECONDS if interpretation is Interpretation.EARLY else -TIMING_MARGIN_SECONDS
     )
-    changes: list[tuple[float, State]] = [(at, "none") for at in pauses]
+    changes: list[tuple[float, State]] = [(at, "none") for at in pause_times]
     state: State = "unknown"
     streak: list[Request] = []
     for request, next_at in zip(requests, [*(request.at for request in requests[1:]), now]):
@@ -117,7 +117,7 @@ def region_track(
         if len(streak) >= required_streak(state, request.state, settings):
             state = request.state
             changes.append((streak[0].at, state))
-        paused_at = min(filter(Span(request.at, next_at).contains, pauses), default=inf)
+        paused_at = min(filter(Span(request.at, next_at).contains, pause_times), default=inf)
         is_stale = min(next_at, paused_at) - request.at > settings.effective_stale_after + margin
         if is_stale:
             changes.append((request.at + settings.interval, "unknown"))
@@ -145,17 +145,17 @@ def quorum_verdict(
     else:
         quorum = max(1, len(votes) if settings.quorum == "all" else len(votes) // 2 + 1)
 
-    down = votes.count("down")
+    down_count = votes.count("down")
     without_data = votes.count("unknown") + votes.count("none")
-    if down >= quorum:
+    if down_count >= quorum:
         return "down"
-    if down + votes.count("degraded") >= quorum:
+    if down_count + votes.count("degraded") >= quorum:
         return "degraded"
     if len(votes) < quorum:
         # With fewer regions than the quorum, the monitor can't be down. Accept up or unknown.
         return "up" if interpretation is Interpretation.EARLY else "unknown"
 
-    if down + without_data < quorum:
+    if down_count + without_data < quorum:
         return "up"
-    # The wait for the first checks after a pause may count as part of the pause.
+    # After a monitor is resumed, history may show it as paused until its first checks arrive.
     return "none" if "none" in votes and interpretation is Interpretation.EARLY else "unknown"

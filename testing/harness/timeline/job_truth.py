@@ -15,8 +15,8 @@ RESTART_MARGIN_SECONDS = 2.0
 def expected_verdicts(
     log: MonitorLog, installation: InstallationLog, interpretation: Interpretation, now: float
 ) -> StateTrack:
-    created = interpretation.effective_time(log.revisions[0].api_call)
-    period_starts = [created, *(interpretation.effective_time(call) for call in list(log.pings))]
+    created_at = interpretation.effective_time(log.revisions[0].api_call)
+    period_starts = [created_at, *(interpretation.effective_time(call) for call in list(log.pings))]
     deadlines = [next_ping_deadline(log, at, interpretation) for at in period_starts]
     grace_periods = [
         downtime_grace_period(downtime, period_starts, interpretation)
@@ -24,23 +24,24 @@ def expected_verdicts(
     ]
 
     def verdict_at(at: float) -> State:
-        if at < created or not log.settings_at(at, interpretation).enabled:
+        if at < created_at or not log.settings_at(at, interpretation).enabled:
             return "none"
-        last = bisect_right(period_starts, at) - 1
+        period_index = bisect_right(period_starts, at) - 1
         # History starts at the first ping or the first missed deadline.
-        on_time_state: State = "up" if last > 0 else "none"
+        on_time_state: State = "up" if period_index > 0 else "none"
         for downtime, grace_period in zip(installation.downtimes, grace_periods):
-            if grace_period.contains(at) and period_starts[last] < downtime.end:
+            if grace_period.contains(at) and period_starts[period_index] < downtime.end:
                 if interpretation is Interpretation.LATE:
                     return "unknown"
-                if deadlines[last] > downtime.start:
+                if deadlines[period_index] > downtime.start:
                     return on_time_state
-        return on_time_state if at < deadlines[last] else "down"
+        return on_time_state if at < deadlines[period_index] else "down"
 
-    edits = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
-    edges = [at for span in grace_periods for at in (span.start, span.end)]
+    edit_times = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
+    grace_boundaries = [at for span in grace_periods for at in (span.start, span.end)]
     return StateTrack.sampled(
-        (at for at in [*period_starts, *deadlines, *edits, *edges] if at <= now), verdict_at
+        (at for at in [*period_starts, *deadlines, *edit_times, *grace_boundaries] if at <= now),
+        verdict_at,
     )
 
 
@@ -50,13 +51,13 @@ def next_ping_deadline(log: MonitorLog, pinged_at: float, interpretation: Interp
     Editing the interval moves a pending deadline. A shorter interval never moves it earlier than
     one new interval after the edit.
     """
-    due = pinged_at + log.settings_at(pinged_at, interpretation).interval
+    due_at = pinged_at + log.settings_at(pinged_at, interpretation).interval
     for revision in log.revisions[1:]:
         at = interpretation.effective_time(revision.api_call)
         interval = revision.settings.interval
-        if pinged_at < at < due + JOB_GRACE:
-            due = max(pinged_at + interval, min(due, at + interval))
-    return due + JOB_GRACE
+        if pinged_at < at < due_at + JOB_GRACE:
+            due_at = max(pinged_at + interval, min(due_at, at + interval))
+    return due_at + JOB_GRACE
 
 
 def downtime_grace_period(
@@ -69,6 +70,6 @@ def downtime_grace_period(
     """
     if interpretation is Interpretation.LATE:
         return Span(downtime.start, downtime.end + JOB_INTERVAL + JOB_GRACE)
-    last = max((at for at in ping_times if at < downtime.end), default=downtime.start)
-    runs = max(1, ceil((downtime.end - RESTART_MARGIN_SECONDS - last) / JOB_INTERVAL))
-    return Span(downtime.start, last + runs * JOB_INTERVAL + JOB_GRACE)
+    last_ping_at = max((at for at in ping_times if at < downtime.end), default=downtime.start)
+    run_count = max(1, ceil((downtime.end - RESTART_MARGIN_SECONDS - last_ping_at) / JOB_INTERVAL))
+    return Span(downtime.start, last_ping_at + run_count * JOB_INTERVAL + JOB_GRACE)

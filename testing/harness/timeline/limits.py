@@ -4,7 +4,7 @@ STALE_AFTER = 10.0
 # These two values mirror the product's defaults.
 DEFAULT_STALE_INTERVALS = 3
 DEFAULT_TIMEOUT = 10.0
-# Once a failure lasts this long, regions without data count towards its quorum.
+# After a failure has lasted this long, regions without data are counted as failing.
 MIN_UNCONFIRMED_OUTAGE = 120.0
 JOB_INTERVAL = 12.0
 LONG_JOB_INTERVAL = 3600.0
@@ -15,20 +15,21 @@ SLOW_RESPONSE_TIME = 0.9
 
 # Chosen so that a run of 1,000 outages has one round for each installation event.
 OUTAGES_PER_ROUND = 67
-# An agent can become distrusted once three targets fail only for that agent.
+# The control plane may distrust an agent if three targets fail for that agent alone.
 MAX_LOCAL_OUTAGES_PER_REGION = 2
-# See `Pace.cooldown`.
+# The wait after a round's last outage, so that all regions see the recovery.
 COOLDOWN_SECONDS = 8.0
 
 # The maximum error of a reported duration, in check intervals.
 TOLERANCE_INTERVALS = 2
-# Heartbeat deadlines are exact, so their tolerance uses this value instead of the job's interval.
+# Replaces the check interval when calculating a heartbeat monitor's tolerance, because heartbeat
+# deadlines are exact.
 JOB_TOLERANCE_INTERVAL = 2.0
 # The maximum difference between two endpoints that report the same duration.
 CONSISTENCY_TOLERANCE = 0.1
-# An outage that is shorter than this, or than one interval, needs no notification.
+# An outage must be notified only if it lasts at least this long, and at least one check interval.
 MIN_NOTIFIED_OUTAGE = 2.5
-# An agent that stops may lose the results from this many seconds before the stop.
+# Stopping an agent may lose the results of its last few seconds, up to this limit.
 RESULT_LOSS_WINDOW = 2.5
 
 POLL_INTERVAL = 3.0

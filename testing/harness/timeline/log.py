@@ -101,12 +101,12 @@ class MonitorLog:
     entries: list[LogEntry] = field(default_factory=list)
 
     def settings_at(self, at: float, interpretation: Interpretation) -> MonitorSettings:
-        earlier = [
+        earlier_revisions = [
             revision
             for revision in self.revisions
             if interpretation.effective_time(revision.api_call) <= at
         ]
-        return (earlier or self.revisions[:1])[-1].settings
+        return (earlier_revisions or self.revisions[:1])[-1].settings
 
     def had_success(self, span: Span) -> bool:
         """Returns whether any check passed, or any ping was accepted, during `span`."""

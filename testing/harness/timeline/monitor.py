@@ -32,7 +32,7 @@ class Monitor:
         self.team = TEAMS[zlib.crc32(settings.name.encode()) % len(TEAMS)]
         body = {**api_fields(settings, self.team), "notify": ["hook", *team_channels(self.team)]}
         if settings.is_job:
-            # Jobs with the same target would be grouped.
+            # Give each heartbeat monitor a unique target, so that their incidents aren't grouped.
             body["target"] = settings.name
         else:
             address = installation.servers.listen(
@@ -63,9 +63,11 @@ class Monitor:
 
     def edit(self, settings: MonitorSettings) -> None:
         """Sends the fields that differ. The caller holds `installation.edit_lock`."""
-        old = api_fields(self.settings, self.team)
-        new = api_fields(settings, self.team)
-        changes = {name: value for name, value in new.items() if value != old.get(name)}
+        old_fields = api_fields(self.settings, self.team)
+        new_fields = api_fields(settings, self.team)
+        changes = {
+            name: value for name, value in new_fields.items() if value != old_fields.get(name)
+        }
         if changes and not self.log.deleted:
             start = time.time()
             self.api.call("PATCH", f"monitors/{self.id}", changes)
@@ -84,11 +86,11 @@ class Monitor:
     def suppress(self, suppression: Suppression) -> None:
         # A window can't start in the past, and on a busy machine the round may already have
         # started.
-        earliest = time.time() + SUPPRESSION_LEAD_SECONDS
+        earliest_start = time.time() + SUPPRESSION_LEAD_SECONDS
         label = suppression.label
         span = Span(
-            max(suppression.span.start, earliest),
-            max(suppression.span.end, earliest + SUPPRESSION_LEAD_SECONDS),
+            max(suppression.span.start, earliest_start),
+            max(suppression.span.end, earliest_start + SUPPRESSION_LEAD_SECONDS),
         )
         matchers = {"labels": dict([label])} if label else {"monitors": [self.settings.name]}
         body = {
@@ -112,25 +114,25 @@ class Monitor:
         path = urlsplit(self.api.call("GET", f"monitors/{self.id}/heartbeat")["url"]).path
 
         def send_pings() -> None:
-            due = time.time() + first_ping_gap
+            next_ping_at = time.time() + first_ping_gap
             while not (self.retired.is_set() or INTERRUPTED.is_set()):
                 start = time.time()
                 if not any(
                     fault.span.contains(start) for fault in self.log.faults
                 ) and self.api.responds_ok(path):
                     self.log.pings.append(Span(start, time.time()))
-                self.retired.wait(due - time.time())
-                due += JOB_INTERVAL
+                self.retired.wait(next_ping_at - time.time())
+                next_ping_at += JOB_INTERVAL
 
         threading.Thread(target=send_pings, daemon=True).start()
 
     def retire(self) -> None:
         """Pauses the monitor, and edits its settings to test that its history doesn't change."""
         labels = {name: "retired" for name in self.settings.labels}
-        changed = replace(
+        retired_settings = replace(
             self.settings, name=f"{self.original_name}-retired", labels=labels, enabled=False
         )
-        self.edit(replace(changed, quorum=1, regions=REGIONS[:1], recover_after=9))
+        self.edit(replace(retired_settings, quorum=1, regions=REGIONS[:1], recover_after=9))
         self.retired.set()
 
 

@@ -101,13 +101,19 @@ def suppress(
     context: EventContext, kind: Literal["maintenance", "silence"], label: str | None = None
 ) -> None:
     """Suppresses alerts for the whole outage, or sometimes only for its first or second half."""
-    whole = Span(
+    whole_outage = Span(
         context.outage.start - 2 * context.pace.time_scale,
         context.outage.end + 10 * context.pace.time_scale,
     )
-    middle = context.outage.start + context.outage.length / 2
+    midpoint = context.outage.start + context.outage.length / 2
     span = context.rng.choice(
-        [whole, whole, whole, Span(whole.start, middle), Span(middle, whole.end)]
+        [
+            whole_outage,
+            whole_outage,
+            whole_outage,
+            Span(whole_outage.start, midpoint),
+            Span(midpoint, whole_outage.end),
+        ]
     )
     context.monitor.suppress(
         Suppression(kind, span, (label, context.monitor.original_name) if label else None)

@@ -19,7 +19,7 @@ FAILURE_RATES = (1 / 3, 0.5, 0.8)
 FAULT_SECONDS = 50.0
 # Failures are random, so history isn't checked this close to the fault's start or end.
 EDGE_MARGIN_SECONDS = 12.0
-# Each region may count one check differently at each end of a range.
+# A check at the start or end of the range may fall on either side of it, in each region.
 CHECK_COUNT_TOLERANCE = 6
 
 
@@ -62,21 +62,21 @@ def find_problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
     problems = []
     # If an agent stopped, there may be too few checks to detect a failure rate.
     if not log.agent_stops and not log.revocations:
-        inner = span.widened(-EDGE_MARGIN_SECONDS)
-        if up := monitor.api.history(monitor.id, inner).seconds["up"]:
-            problems.append(f"history has {up:.1f} s up")
-        problems += check_failure_counts(monitor, inner)
+        inner_span = span.widened(-EDGE_MARGIN_SECONDS)
+        if up_seconds := monitor.api.history(monitor.id, inner_span).seconds["up"]:
+            problems.append(f"history has {up_seconds:.1f} s up")
+        problems += check_failure_counts(monitor, inner_span)
 
     if not log.agent_stops and not log.revocations and not log.downtimes:
-        received = list(monitor.installation.notifications.values())
+        received_notifications = list(monitor.installation.notifications.values())
         problems += check_notifications(
-            monitor_notifications(monitor.id, monitor.original_name, received), span
+            monitor_notifications(monitor.id, monitor.original_name, received_notifications), span
         )
     return problems
 
 
 def monitor_notifications(
-    monitor_id: str, name: str, received: Sequence[Notification]
+    monitor_id: str, name: str, received_notifications: Sequence[Notification]
 ) -> list[tuple[float, str]]:
     """Returns the arrival time and type of each notification about the monitor.
 
@@ -84,7 +84,9 @@ def monitor_notifications(
     """
     matches = []
     seen_incidents: set[str] = set()
-    for notification in sorted(received, key=lambda notification: notification.arrived_at):
+    for notification in sorted(
+        received_notifications, key=lambda notification: notification.arrived_at
+    ):
         if notification.monitor == monitor_id or name in notification.members:
             has_joined = (
                 notification.group
@@ -103,21 +105,30 @@ def check_failure_counts(monitor: Monitor, span: Span) -> list[str]:
     checks = monitor.api.call("GET", query)["items"][0].get("checks")
     if checks is None:
         return ["the history has no share of good checks"]
-    failed = sum(
+    failed_count = sum(
         request.state == "down" for request in monitor.log.requests if span.contains(request.at)
     )
-    # The target also saw confirmation checks, which history leaves out.
+    # The target's count includes confirmation checks, but history excludes them.
     is_correct = (
-        0 < checks["failed"] <= failed + CHECK_COUNT_TOLERANCE
+        0 < checks["failed"] <= failed_count + CHECK_COUNT_TOLERANCE
         and abs(checks["total"] - 3 * span.length) <= span.length
     )
     return (
-        [] if is_correct else [f"history has the checks {checks}, and the target failed {failed}"]
+        []
+        if is_correct
+        else [f"history has the checks {checks}, and the target failed {failed_count}"]
     )
 
 
 def check_notifications(notifications: Sequence[tuple[float, str]], span: Span) -> list[str]:
-    during = [kind for at, kind in notifications if at < span.end]
-    if not 1 <= during.count("incident.opened") <= 2 or "incident.resolved" in during:
-        return [f"the notifications during the fault are {during}"]
-    return [] if max(notifications)[1] == "incident.resolved" else ["its end is not notified"]
+    types_during_outage = [kind for at, kind in notifications if at < span.end]
+    if (
+        not 1 <= types_during_outage.count("incident.opened") <= 2
+        or "incident.resolved" in types_during_outage
+    ):
+        return [f"the notifications during the fault are {types_during_outage}"]
+    return (
+        []
+        if max(notifications)[1] == "incident.resolved"
+        else ["no recovery notification was sent"]
+    )

@@ -42,7 +42,7 @@ JOB_STOP_SECONDS = 2 * JOB_INTERVAL
 
 @dataclass(frozen=True)
 class ScheduledEvent:
-    """A monitor event, the time at which it runs, and the outage that it is timed around."""
+    """A monitor event that is scheduled before, during or after an outage."""
 
     event: str
     at: float
@@ -73,7 +73,7 @@ class RoundPlan:
 
 
 class LocalOutageBudget:
-    """Limits region-specific outages in a round, because too many make an agent distrusted."""
+    """Limits region-specific outages per round, so that the control plane keeps trusting each agent."""
 
     def __init__(self, has_fourth_region: bool) -> None:
         self._max_local_regions = 2 if has_fourth_region else 1
@@ -99,14 +99,14 @@ def generate_rounds(
     pace: Pace = FAST_PACE,
 ) -> list[RoundPlan]:
     """Plans the rounds, using every installation event once before repeating any."""
-    order = Random(seed).sample(installation_events, len(installation_events))
+    event_order = Random(seed).sample(installation_events, len(installation_events))
     round_count = ceil(outages / OUTAGES_PER_ROUND)
     rounds = []
     for index in range(round_count):
         number = index + 1
         rng = Random(f"{seed} {index}")
         round_outages = len(range(index, outages, round_count))
-        event = order[index % len(order)]
+        event = event_order[index % len(event_order)]
         budget = LocalOutageBudget(has_fourth_region=event == "region-added")
         monitors: list[MonitorPlan] = []
         for offset in range(0, round_outages, per_monitor):
@@ -195,21 +195,23 @@ def random_fault(
 
 
 def random_event_time(rng: Random, outage: Span, pace: Pace) -> float:
-    before = outage.start - pace.random_duration(rng, (0, 4))
-    after = outage.end + pace.random_duration(rng, (0, 5))
-    during = rng.uniform(outage.start, outage.end)
-    return rng.choice([before, during, during, after])
+    time_before_outage = outage.start - pace.random_duration(rng, (0, 4))
+    time_after_outage = outage.end + pace.random_duration(rng, (0, 5))
+    time_during_outage = rng.uniform(outage.start, outage.end)
+    return rng.choice(
+        [time_before_outage, time_during_outage, time_during_outage, time_after_outage]
+    )
 
 
 def random_job_plans(rng: Random, prefix: str, has_edits: bool) -> list[MonitorPlan]:
     def job_settings(name: str, interval: float = JOB_INTERVAL) -> MonitorSettings:
         return MonitorSettings(f"{prefix}-job-{name}", interval=interval, is_job=True)
 
-    stop = rng.uniform(*JOB_STOP_TIME_RANGE)
-    gap = Span(stop, stop + JOB_STOP_SECONDS)
+    stop_time = rng.uniform(*JOB_STOP_TIME_RANGE)
+    gap = Span(stop_time, stop_time + JOB_STOP_SECONDS)
     # Edit the monitor just after the stopped job has missed its deadline.
-    edit_at = stop + JOB_INTERVAL + JOB_GRACE + 1
-    edited = [
+    edit_at = stop_time + JOB_INTERVAL + JOB_GRACE + 1
+    edited_job_plans = [
         MonitorPlan(
             job_settings(name, interval),
             [Fault("job-stops", gap, "down")],
@@ -218,7 +220,7 @@ def random_job_plans(rng: Random, prefix: str, has_edits: bool) -> list[MonitorP
         for name, interval in (("longer", JOB_INTERVAL), ("shorter", LONG_JOB_INTERVAL))
     ]
     return [
-        *(edited if has_edits else []),
+        *(edited_job_plans if has_edits else []),
         MonitorPlan(job_settings("punctual"), []),
         MonitorPlan(job_settings("punctual-too"), [], first_ping_gap=JOB_INTERVAL / 2),
         MonitorPlan(job_settings("stops"), [Fault("job-stops", gap, "down")]),

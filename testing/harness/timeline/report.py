@@ -49,10 +49,10 @@ def describe_failure(test_round: Round, comparison: MonitorComparison) -> Iterat
     if truth.is_job:
         yield f"    accepted reports: {' '.join(f'{call.end - origin:.1f}' for call in log.pings)}"
     for interpretation, track in zip(Interpretation, truth.history):
-        pieces = ", ".join(
+        segments_text = ", ".join(
             f"{state} {span.describe(origin)}" for span, state in track.segments(test_round.span)
         )
-        yield f"  truth, {interpretation.value} reading: {pieces}"
+        yield f"  truth, {interpretation.value} reading: {segments_text}"
 
     yield from (f"  history {section.describe(origin)}" for section in observations.history)
     if observations.report:
@@ -73,18 +73,20 @@ def describe_failure(test_round: Round, comparison: MonitorComparison) -> Iterat
 
 def summary_categories(test_round: Round, comparison: MonitorComparison) -> Iterator[str]:
     """Yields a summary category for each of the monitor's outages and events."""
-    yield from (f"monitor: {scheduled.event}" for scheduled in comparison.plan.scheduled_events)
+    yield from (
+        f"monitor: {scheduled_event.event}" for scheduled_event in comparison.plan.scheduled_events
+    )
     for fault in comparison.truth.log.faults:
         yield f"outage: {fault.kind}"
         yield f"installation: {test_round.plan.event}"
         for downtime in test_round.log.downtimes:
-            begins = downtime.contains(fault.span.start)
-            ends = downtime.contains(fault.span.end)
-            if begins and ends:
+            starts_in_downtime = downtime.contains(fault.span.start)
+            ends_in_downtime = downtime.contains(fault.span.end)
+            if starts_in_downtime and ends_in_downtime:
                 yield "absence: outage lies in it"
-            elif begins:
+            elif starts_in_downtime:
                 yield "absence: outage begins in it"
-            elif ends:
+            elif ends_in_downtime:
                 yield "absence: outage ends in it"
     if not comparison.plan.faults:
         yield "outage: none, a punctual job"
@@ -125,12 +127,12 @@ def summarise_rounds(rounds: Sequence[Round]) -> Iterator[str]:
     )
     yield f"The largest error of a down time is {error:.2f} intervals."
 
-    failed = Counter(
+    failures_by_check = Counter(
         check
         for _, comparison in comparisons
         for check in {check for check, _ in comparison.problems}
     )
     yield from (
         f"The check {check!r} fails for {count} monitors."
-        for check, count in sorted(failed.items())
+        for check, count in sorted(failures_by_check.items())
     )

@@ -39,12 +39,12 @@ class MonitorComparison:
 
 class Round:
     def __init__(
-        self, installation: Installation, alerting: AlertReceivers, plan: RoundPlan
+        self, installation: Installation, alert_receivers: AlertReceivers, plan: RoundPlan
     ) -> None:
         self.installation = installation
         self.api = installation.api
         self.plan = plan
-        self.alerting = alerting
+        self.alerting = alert_receivers
         self.controller = InstallationController(installation, plan.pace)
         self.log = self.controller.log
         self.prefix = f"r{plan.number}"
@@ -60,7 +60,7 @@ class Round:
 
     def run(self) -> None:
         self.create_monitors([plan for plan in self.plan.monitors if not plan.settings.is_job])
-        partly_failing = partial.create_monitor(self.installation, f"{self.prefix}-partial")
+        partial_outage_monitor = partial.create_monitor(self.installation, f"{self.prefix}-partial")
         warm_up = START_TIMEOUT + WARM_UP_CHECKS * self.plan.pace.interval
         wait_for(
             "the first checks",
@@ -68,11 +68,13 @@ class Round:
             warm_up,
         )
 
-        # Jobs come last, so that the round covers the time before their first deadline.
+        # Create heartbeat monitors last, so that the round starts before their first deadline.
         self.create_monitors([plan for plan in self.plan.monitors if plan.settings.is_job])
         self.publish_pages()
         start = time.time() + SETUP_SECONDS_PER_MONITOR * len(self.monitors)
-        self.partial_outage = partial.start_outage(partly_failing, self.plan.rng("partial"), start)
+        self.partial_outage = partial.start_outage(
+            partial_outage_monitor, self.plan.rng("partial"), start
+        )
         actions = self.prepare(start)
         with ThreadPoolExecutor(len(actions)) as pool:
             for future in [pool.submit(run_at, at, action) for at, action in actions]:
@@ -93,9 +95,9 @@ class Round:
         self.email_requested = True
 
     def create_monitors(self, plans: Sequence[MonitorPlan]) -> None:
-        created = {Monitor(self.installation, plan.settings): plan for plan in plans}
-        self.monitors.update(created)
-        for monitor in created:
+        plan_by_monitor = {Monitor(self.installation, plan.settings): plan for plan in plans}
+        self.monitors.update(plan_by_monitor)
+        for monitor in plan_by_monitor:
             objective = {
                 "name": monitor.original_name,
                 "title": monitor.id,
@@ -109,11 +111,13 @@ class Round:
         Deleting a monitor changes its page's headline, so monitors that will be deleted go on a
         second page, together with one healthy monitor.
         """
-        healthy = next(monitor for monitor, plan in self.monitors.items() if not plan.faults)
+        healthy_monitor = next(
+            monitor for monitor, plan in self.monitors.items() if not plan.faults
+        )
         for monitor, plan in self.monitors.items():
-            on_second_page = monitor is healthy or any(
-                monitor_events.ALL_EVENTS[scheduled.event].deletes_monitor
-                for scheduled in plan.scheduled_events
+            on_second_page = monitor is healthy_monitor or any(
+                monitor_events.ALL_EVENTS[scheduled_event.event].deletes_monitor
+                for scheduled_event in plan.scheduled_events
             )
             self.page_names[monitor] = (
                 f"round-{self.plan.number}{'-deleted' if on_second_page else ''}"
@@ -150,14 +154,14 @@ class Round:
                 monitor.start_job(plan.first_ping_gap)
 
         for monitor, plan in self.monitors.items():
-            for scheduled in plan.scheduled_events:
-                event = monitor_events.ALL_EVENTS[scheduled.event]
-                rng = self.plan.rng(f"{monitor.original_name} {scheduled.event}")
+            for scheduled_event in plan.scheduled_events:
+                event = monitor_events.ALL_EVENTS[scheduled_event.event]
+                rng = self.plan.rng(f"{monitor.original_name} {scheduled_event.event}")
                 context = monitor_events.EventContext(
-                    monitor, scheduled.outage.shifted(start), rng, self.plan.pace
+                    monitor, scheduled_event.outage.shifted(start), rng, self.plan.pace
                 )
                 event.prepare(context)
-                actions.append((start + scheduled.at, functools.partial(event.run, context)))
+                actions.append((start + scheduled_event.at, functools.partial(event.run, context)))
         return actions
 
     def verify_and_retire(self, seconds: float) -> None:
@@ -176,20 +180,24 @@ class Round:
 
     def recheck(self, seconds: float) -> None:
         """Checks that correct results stay correct, and that history no longer changes."""
-        passing = [
+        passing_monitors = [
             monitor for monitor, comparison in self.comparisons.items() if not comparison.problems
         ]
-        self.poll_until_correct(passing, seconds)
-        for monitor in passing:
+        self.poll_until_correct(passing_monitors, seconds)
+        for monitor in passing_monitors:
             comparison = self.comparisons[monitor]
             if comparison.problems:
                 comparison.problems.append(
                     ("past", "the answers were right before the monitor was retired")
                 )
 
-            earlier = self.final_history.setdefault(monitor, comparison.observations.history)
-            if earlier != comparison.observations.history:
-                description = "; ".join(section.describe(self.span.start) for section in earlier)
+            earlier_history = self.final_history.setdefault(
+                monitor, comparison.observations.history
+            )
+            if earlier_history != comparison.observations.history:
+                description = "; ".join(
+                    section.describe(self.span.start) for section in earlier_history
+                )
                 comparison.problems.append(("past", f"history was {description}"))
 
     def poll_until_correct(self, monitors: list[Monitor], seconds: float) -> None:
@@ -210,8 +218,12 @@ class Round:
             for monitor in monitors:
                 page = pages.get(self.page_names.get(monitor, ""))
                 objective = states[monitor.id]["budget"]["status"] if monitor.id in states else None
-                reported = (report.get(monitor.id), objective, emailed_report.get(monitor.target))
-                self.comparisons[monitor] = self.compare(monitor, incidents, page, reported)
+                report_data = (
+                    report.get(monitor.id),
+                    objective,
+                    emailed_report.get(monitor.target),
+                )
+                self.comparisons[monitor] = self.compare(monitor, incidents, page, report_data)
             monitors = [monitor for monitor in monitors if self.comparisons[monitor].problems]
             if not monitors or time.monotonic() > deadline:
                 return
@@ -222,30 +234,32 @@ class Round:
         monitor: Monitor,
         all_incidents: Sequence[Incident],
         page: StatusPage | None,
-        reported: tuple[ReportedMonitor | None, str | None, History | None],
+        report_data: tuple[ReportedMonitor | None, str | None, History | None],
     ) -> MonitorComparison:
         truth = GroundTruth(
             monitor.log, self.log, self.span, self.installation.servers.stalls, time.time()
         )
-        exists = not monitor.log.deleted
-        history = [self.api.history(monitor.id, section) for section in truth.sections() if exists]
+        monitor_exists = not monitor.log.deleted
+        history = [
+            self.api.history(monitor.id, section) for section in truth.sections() if monitor_exists
+        ]
         incidents = [incident for incident in all_incidents if incident.monitor == monitor.id]
         groups = {incident.group for incident in incidents if incident.group}
         open_groups = groups & {
             incident.group for incident in all_incidents if not incident.is_resolved
         }
 
-        received = list(self.installation.notifications.values())
+        received_notifications = list(self.installation.notifications.values())
         notifications = [
             notification
-            for notification in received
+            for notification in received_notifications
             if notification.monitor == monitor.id or notification.group in groups
         ]
-        notified = {notification.incident for notification in notifications}
+        notified_incident_ids = {notification.incident for notification in notifications}
         timelines = {
             incident.id: self.api.timeline(incident.id)
             for incident in incidents
-            if incident.verdict == "down" and incident.id not in notified
+            if incident.verdict == "down" and incident.id not in notified_incident_ids
         }
 
         view = None
@@ -254,11 +268,11 @@ class Round:
             view = PageView(
                 page,
                 page.parts[monitor.original_name],
-                self.api.history(monitor.id, lifetime) if exists else None,
+                self.api.history(monitor.id, lifetime) if monitor_exists else None,
             )
 
         observations = Observations(
-            history, incidents, notifications, open_groups, timelines, view, *reported
+            history, incidents, notifications, open_groups, timelines, view, *report_data
         )
         team_alerts = [alert for alert in list(self.alerting.alerts) if alert.team == monitor.team]
         problems = [

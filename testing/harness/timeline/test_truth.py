@@ -123,14 +123,14 @@ class PartialOutages(TestCase):
                 False,
             )
 
-        received = [
+        notifications = [
             message(1, "incident.opened", "other"),
             message(2, "incident.widened", "other", "shop"),
             message(3, "incident.widened", "other", "shop"),
             message(4, "incident.resolved", "other", "shop"),
         ]
         expected = [(2, "incident.opened"), (3, "incident.widened"), (4, "incident.resolved")]
-        self.assertEqual(monitor_notifications("id", "shop", received), expected)
+        self.assertEqual(monitor_notifications("id", "shop", notifications), expected)
 
 
 class HeartbeatMonitors(TestCase):
@@ -151,10 +151,10 @@ class HeartbeatMonitors(TestCase):
         )
 
     def test_edit_moves_only_a_deadline_that_has_not_passed(self) -> None:
-        for edited_at, down in ((10, 0), (20, 23)):
+        for edited_at, down_seconds in ((10, 0), (20, 23)):
             log = log_from_pattern(JOB_SETTINGS)
             log.pings.append(Span(1, 1))
             log.revisions.append(
                 Revision(Span(edited_at, edited_at), replace(JOB_SETTINGS, interval=3600))
             )
-            self.assertEqual(seconds_in_state("down", log, 40), Bounds(down, down))
+            self.assertEqual(seconds_in_state("down", log, 40), Bounds(down_seconds, down_seconds))

@@ -47,9 +47,12 @@ class GroundTruth:
         )
         self.stalled_seconds = sum(stall.overlap(span) for stall in stalls)
         self.tolerance = TOLERANCE_INTERVALS * self.interval + self.stalled_seconds
-        calculate = job_truth.expected_verdicts if self.is_job else check_truth.expected_verdicts
+        compute_verdicts = (
+            job_truth.expected_verdicts if self.is_job else check_truth.expected_verdicts
+        )
         self.verdicts = [
-            calculate(log, installation, interpretation, now) for interpretation in Interpretation
+            compute_verdicts(log, installation, interpretation, now)
+            for interpretation in Interpretation
         ]
         self.history = [self.with_maintenance(*pair) for pair in zip(self.verdicts, Interpretation)]
         self.outages = self.find_outages()
@@ -76,11 +79,11 @@ class GroundTruth:
         )
 
     def suppression_change_times(self, interpretation: Interpretation) -> list[float]:
-        edits = [
+        edit_times = [
             interpretation.effective_time(revision.api_call) for revision in self.log.revisions
         ]
         return [
-            *edits,
+            *edit_times,
             *(
                 at
                 for suppression in self.log.suppressions
@@ -89,11 +92,11 @@ class GroundTruth:
         ]
 
     def suppressed_during(self, span: Span) -> set[bool]:
-        """`{True}` if notifications were suppressed all the time, `{False}` if they never were."""
+        """Returns the values of `is_suppressed` during `span`: `{True}`, `{False}` or both."""
         return {
-            self.is_suppressed(piece.start, interpretation, ("maintenance", "silence"))
+            self.is_suppressed(segment.start, interpretation, ("maintenance", "silence"))
             for interpretation in Interpretation
-            for piece in split_span(span, self.suppression_change_times(interpretation))
+            for segment in split_span(span, self.suppression_change_times(interpretation))
         }
 
     def with_maintenance(self, verdicts: StateTrack, interpretation: Interpretation) -> StateTrack:
@@ -119,10 +122,10 @@ class GroundTruth:
         outages: list[Outage] = []
         for span in possibly_down.spans("down", self.span):
             down_spans = [track.spans("down", span) for track in self.verdicts]
-            lengths = [sum(piece.length for piece in pieces) for pieces in down_spans]
+            lengths = [sum(segment.length for segment in segments) for segments in down_spans]
             # If the previous outage had no clear end, its incident may still be open.
             starts_clearly = not outages or self.ends_clearly(outages[-1].span)
-            is_contiguous = all(len(pieces) == 1 for pieces in down_spans)
+            is_contiguous = all(len(segments) == 1 for segments in down_spans)
             has_clear_bounds = (
                 starts_clearly
                 and is_contiguous
@@ -145,31 +148,31 @@ class GroundTruth:
         if all(track.at(outage.end) == "none" for track in self.verdicts):
             return True
 
-        # While a region has no data, the monitor is `unknown` until all the others have seen the
-        # recovery.
-        ends = [
-            (track, piece.end)
+        # If one region has no data, the monitor stays `unknown` until every other region has
+        # recovered.
+        track_end_times = [
+            (track, segment.end)
             for track in self.verdicts
-            for piece in track.spans("down", outage)[-1:]
+            for segment in track.spans("down", outage)[-1:]
         ]
-        ends += [(track, outage.end) for track in self.verdicts]
-        is_up_soon = all(track.at(end + self.interval) == "up" for track, end in ends)
+        track_end_times += [(track, outage.end) for track in self.verdicts]
+        is_up_soon = all(track.at(end + self.interval) == "up" for track, end in track_end_times)
         # Lowering the quorum while regions recover can restart the outage. The recovery was never
         # confirmed, so both periods belong to the same incident.
-        after = Span(outage.end, outage.end + self.interval)
-        relapses = any(track.spans("down", after) for track in self.verdicts)
+        following_interval = Span(outage.end, outage.end + self.interval)
+        fails_again = any(track.spans("down", following_interval) for track in self.verdicts)
         return (
             is_up_soon
-            and not relapses
+            and not fails_again
             and not any(fault.span.contains(outage.end) for fault in self.log.faults)
         )
 
     def results_may_be_lost(self, outage: Span) -> bool:
         """Whether the monitor may have been deleted before the results of the outage arrived."""
         deleted_at = self.log.revisions[-1].api_call.end
-        notified_by = min(outage.end + self.tolerance + DELIVERY_DELAY, deleted_at)
+        notification_deadline = min(outage.end + self.tolerance + DELIVERY_DELAY, deleted_at)
         return self.log.deleted and any(
-            downtime.start < notified_by for downtime in self.installation.downtimes
+            downtime.start < notification_deadline for downtime in self.installation.downtimes
         )
 
     def detection_time(self, outage: Span) -> float:

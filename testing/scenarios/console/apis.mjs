@@ -61,11 +61,11 @@ async function monitorWithOAuth(page) {
     headers.authorization === `Bearer ${TOKEN}` &&
     headers["content-type"] === "application/json" &&
     body === SEARCH_BODY;
-  const api = await startJsonServer((request) =>
+  const apiOrigin = await startJsonServer((request) =>
     isValidRequest(request) ? { state: "ready" } : null,
   );
   await fillNewMonitorForm(page, {
-    Target: api,
+    Target: apiOrigin,
     Title: "Orders (EU) – Search",
     Method: "POST",
     Body: SEARCH_BODY,
@@ -91,21 +91,21 @@ async function monitorWithOAuth(page) {
   await runCheckAndExpect(page, "Test passed.");
   await page.getByRole("button", { name: '"ready"' }).click();
   await fillFields(page, { Labels: "team:orders" });
-  const orders = await saveMonitor(page);
+  const ordersMonitor = await saveMonitor(page);
   assert.deepEqual(
-    [orders.name, orders.assert, orders.labels],
+    [ordersMonitor.name, ordersMonitor.assert, ordersMonitor.labels],
     ["orders-eu-search", ['response.json().state == "ready"'], { team: "orders" }],
   );
   await runCheckAndExpect(page, "Check passed.");
 
-  await page.goto(`${BASE}/ui/monitors/new?clone=${orders.id}`);
+  await page.goto(`${BASE}/ui/monitors/new?clone=${ordersMonitor.id}`);
   await fillFields(page, { Target: tokenServer });
   await page.getByRole("button", { name: "Create monitor" }).click();
   assert.match(await fieldError(page, "Client secret"), /must be re-entered/);
 
-  await fillFields(page, { Target: `${api}/stock` });
+  await fillFields(page, { Target: `${apiOrigin}/stock` });
   await createMonitor(page);
-  await removeMonitor(page, orders);
+  await removeMonitor(page, ordersMonitor);
 }
 
 async function queryGraphql(page) {

@@ -107,8 +107,10 @@ async function importCollection(page) {
 
   await clickButton(page, "Import 2 resources");
   await page.getByText("2 resources imported.").waitFor();
-  const imported = (await listItems("/monitors")).filter(({ labels }) => labels?.api === "store");
-  assert.deepEqual(imported.map(({ target, enabled }) => [target, enabled]).sort(), [
+  const importedMonitors = (await listItems("/monitors")).filter(
+    ({ labels }) => labels?.api === "store",
+  );
+  assert.deepEqual(importedMonitors.map(({ target, enabled }) => [target, enabled]).sort(), [
     [`${TARGET}buy`, false],
     [`${TARGET}cart`, true],
   ]);

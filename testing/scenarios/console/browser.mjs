@@ -8,7 +8,9 @@ const { EMAIL, PASSWORD, MODULES, SHOTS } = process.env;
 const require = createRequire(join(MODULES, "x.js"));
 const AXE_SOURCE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const WCAG_TAGS = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
-/** Chromium logs HTTP error responses to the console. Tests cause these ones on purpose. */
+/**
+ * The HTTP errors that tests cause on purpose. Chromium logs each error response to its console.
+ */
 export const expectedErrorStatuses = ["401", "409", "412", "422"];
 /** Chromium logs this for plain HTTP on a non-loopback address, as in a network namespace. */
 const PLAIN_HTTP_WARNING = "The Cross-Origin-Opener-Policy header has been ignored";

@@ -46,15 +46,15 @@ async function requireContent(path, texts, allowedEmptyStates = []) {
   try {
     for (const text of [...texts, "is generated sample data"])
       await main.getByText(text).filter({ visible: true }).first().waitFor(WAIT_OPTIONS);
-    const hasNoUnexpectedEmptyCards = (allowed) =>
+    const hasNoUnexpectedEmptyCards = (allowedTexts) =>
       [...document.querySelectorAll("main .nothing")].every((card) =>
-        allowed.includes(card.textContent),
+        allowedTexts.includes(card.textContent),
       );
     await page.waitForFunction(hasNoUnexpectedEmptyCards, allowedEmptyStates, WAIT_OPTIONS);
   } catch (error) {
-    const empty = JSON.stringify(await main.locator(".nothing").allTextContents());
+    const emptyStateTexts = JSON.stringify(await main.locator(".nothing").allTextContents());
     throw new Error(
-      `${path} lacks one of ${texts}, or has the empty cards ${empty}:\n${await main.innerText()}`,
+      `${path} lacks one of ${texts}, or has the empty cards ${emptyStateTexts}:\n${await main.innerText()}`,
       { cause: error },
     );
   }

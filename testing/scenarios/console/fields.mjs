@@ -17,7 +17,7 @@ await callApi("POST", "/monitors", { name: "parent", target: BASE, enabled: fals
 const page = await signInAsOwner();
 
 async function saveUnchanged({ id, name }) {
-  const before = await callApi("GET", `/monitors/${id}`);
+  const originalMonitor = await callApi("GET", `/monitors/${id}`);
   // Navigate on the client, because a full page load for each monitor would be slow.
   await page.evaluate((path) => {
     history.pushState(null, "", path);
@@ -30,7 +30,7 @@ async function saveUnchanged({ id, name }) {
     for (const control of controls) control.focus({ preventScroll: true });
   });
   if (name.endsWith("http-0")) await auditBothViewports(page, "all-fields");
-  assert.deepEqual(await saveMonitor(page), before);
+  assert.deepEqual(await saveMonitor(page), originalMonitor);
 }
 
 for (const [kind] of SECTIONS[0].fields[0].choices) {

@@ -92,7 +92,7 @@ for (const [text, form, field] of [
   await page.locator(`[data-field="${field}"][data-target] :focus`).waitFor(WAIT_OPTIONS);
 }
 
-// Any key stops the page from scrolling to the field, which would move it during the inspection.
+// Press a key to stop automatic scrolling, which would move the page during the audit.
 await page.keyboard.press("Shift");
 await auditBothViewports(page, "found-setting");
 
@@ -104,7 +104,7 @@ await searchAndOpen(page, "SSO", "/ui/manual/guides/single-sign-on");
 // Reopen the search before the previous dialog's close event fires, as happens in a busy browser.
 await openSearch(page, "orders");
 await page.getByRole("option", { name: /orders-api/ }).evaluate(async (option) => {
-  const closed = new Promise((resolve) =>
+  const dialogClosed = new Promise((resolve) =>
     option.closest("dialog").addEventListener("close", resolve),
   );
   option.click();
@@ -112,7 +112,7 @@ await page.getByRole("option", { name: /orders-api/ }).evaluate(async (option) =
   document.body.dispatchEvent(
     new KeyboardEvent("keydown", { key: "k", ctrlKey: true, bubbles: true }),
   );
-  await closed;
+  await dialogClosed;
 });
 assert.equal(
   await page.getByRole("dialog", { name: "Search" }).count(),
@@ -140,25 +140,27 @@ await page.getByRole("option", { name: "pager Webhook Channel" }).waitFor();
 await auditBothViewports(page, "find-failed");
 
 // The search must not request lists that a viewer can't read. An HTTP 403 would fail the test.
-const viewer = await inviteAndSignIn(page, "viewer");
-await openSearch(viewer, "deploy-robot");
-await viewer.getByText("No results.").waitFor(WAIT_OPTIONS);
-assert.equal(await viewer.getByRole("dialog").getByRole("alert").count(), 0);
+const viewerPage = await inviteAndSignIn(page, "viewer");
+await openSearch(viewerPage, "deploy-robot");
+await viewerPage.getByText("No results.").waitFor(WAIT_OPTIONS);
+assert.equal(await viewerPage.getByRole("dialog").getByRole("alert").count(), 0);
 
-await viewer.keyboard.press("Escape");
-await viewer.keyboard.press("?");
-await viewer.getByText("Go to Incidents").waitFor();
-await auditBothViewports(viewer, "shortcuts");
-await viewer.keyboard.press("Escape");
+await viewerPage.keyboard.press("Escape");
+await viewerPage.keyboard.press("?");
+await viewerPage.getByText("Go to Incidents").waitFor();
+await auditBothViewports(viewerPage, "shortcuts");
+await viewerPage.keyboard.press("Escape");
 
 // Whatever the sort order, either the first or the last silence is on the second page.
 for (let number = 0; number <= PAGE_SIZE; number += 1)
   await callApi("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
-await openSearch(viewer, "rack 0 moves");
-await viewer.getByRole("option", { name: "rack 0 moves", selected: true }).waitFor(WAIT_OPTIONS);
+await openSearch(viewerPage, "rack 0 moves");
+await viewerPage
+  .getByRole("option", { name: "rack 0 moves", selected: true })
+  .waitFor(WAIT_OPTIONS);
 
-await viewer.getByRole("combobox", { name: "Search" }).fill(`rack ${PAGE_SIZE} moves`);
-await viewer
+await viewerPage.getByRole("combobox", { name: "Search" }).fill(`rack ${PAGE_SIZE} moves`);
+await viewerPage
   .getByRole("option", { name: `rack ${PAGE_SIZE} moves`, selected: true })
   .waitFor(WAIT_OPTIONS);
 await finishTest();

@@ -16,16 +16,18 @@ import { clickButton } from "./steps.mjs";
 const LOGIN_BODY = '{"password": "open, sesame"}';
 const SESSION_TOKEN = "ticket-of-the-test";
 const ORDER_ID = "order-4711";
-let cancelled = 0;
+let cancellationCount = 0;
 
-const shop = await startJsonServer(({ method, url, headers, body }) => {
+const shopOrigin = await startJsonServer(({ method, url, headers, body }) => {
   if (url === "/login")
     return body === LOGIN_BODY && headers["content-type"] === "application/json"
       ? { token: SESSION_TOKEN }
       : null;
   if (headers.authorization !== `Bearer ${SESSION_TOKEN}`) return null;
   if (url === "/orders") return { id: ORDER_ID, state: "open", items: [{ "unit-price": 9.5 }] };
-  return method === "DELETE" && url === `/orders/${ORDER_ID}` ? { cancelled: ++cancelled } : null;
+  return method === "DELETE" && url === `/orders/${ORDER_ID}`
+    ? { cancelled: ++cancellationCount }
+    : null;
 });
 
 const page = await signInAsOwner();
@@ -41,7 +43,7 @@ async function addStep(number, fields) {
 }
 
 async function createFlow() {
-  await fillNewMonitorForm(page, { "Check type": "flow", Target: shop, Title: "Checkout" });
+  await fillNewMonitorForm(page, { "Check type": "flow", Target: shopOrigin, Title: "Checkout" });
   assert.ok(!isCodeEditorLoaded());
   await fillFields(stepGroup(1), {
     "Step name": "sign in",
@@ -67,7 +69,7 @@ async function createFlow() {
   await addStep(3, {
     "Step name": "cancel",
     Method: "DELETE",
-    Path: `${shop}/orders/{{id}}`,
+    Path: `${shopOrigin}/orders/{{id}}`,
     "Header 1: key": "Authorization",
     "Header 1: value": "Bearer {{token}}",
   });
@@ -77,7 +79,7 @@ async function createFlow() {
     .getByRole("figure", { name: "Step durations" })
     .getByText("cancel")
     .waitFor(WAIT_OPTIONS);
-  assert.equal(cancelled, 1);
+  assert.equal(cancellationCount, 1);
   assert.doesNotMatch(
     await page.locator(".answers").innerText(),
     new RegExp(`${SESSION_TOKEN}|${ORDER_ID}`),
@@ -112,7 +114,7 @@ async function changeFlow() {
 
 async function testTcpSteps() {
   await page.goto(`${BASE}/ui/monitors/new`);
-  await fillFields(page, { "Check type": "tcp", Target: shop });
+  await fillFields(page, { "Check type": "tcp", Target: shopOrigin });
   for (const [index, text] of ["GET / HTTP/1.0\\r\\n\\r\\n", " 401 "].entries()) {
     await clickButton(page, "Add a step");
     await fillFields(stepGroup(index + 1), { Text: text });

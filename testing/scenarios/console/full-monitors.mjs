@@ -69,15 +69,20 @@ const fieldsForKind = (sections, kind) =>
     .flatMap(({ fields }) => fields)
     .filter((field) => appliesToKind(field, kind) && field.path !== "kind");
 
-function sampleValue(field, kind, variant, unused) {
+function sampleValue(field, kind, variant, unfilledFields) {
   const { path, control, choices, steps } = field;
   if (path in VALUE_OVERRIDES) return VALUE_OVERRIDES[path];
   if (steps)
     return Array.from(
       { length: VARIANT_COUNT },
       (_, stepVariant) =>
-        fillAllFields({ step: steps.createStep([]) }, steps.sections, kind, stepVariant, unused)
-          .step,
+        fillAllFields(
+          { step: steps.createStep([]) },
+          steps.sections,
+          kind,
+          stepVariant,
+          unfilledFields,
+        ).step,
     );
   if (control === "checkbox") return !field.defaultValue;
   if (control === "multiselect") return choices.map(([value]) => value);
@@ -91,30 +96,30 @@ function sampleValue(field, kind, variant, unused) {
   return path === "name" || path === "step.name" ? `${value}-${kind}-${variant}` : value;
 }
 
-function fillAllFields(initial, sections, kind, variant, unused) {
+function fillAllFields(initialValues, sections, kind, variant, unfilledFields) {
   return fieldsForKind(sections, kind).reduce((values, field) => {
     if (EXCLUSIVE_FIELDS[variant % 2].includes(field.path) || field.isVisible?.(values) === false)
       return values;
-    unused.delete(field);
-    return setFieldValue(values, field, sampleValue(field, kind, variant, unused));
-  }, initial);
+    unfilledFields.delete(field);
+    return setFieldValue(values, field, sampleValue(field, kind, variant, unfilledFields));
+  }, initialValues);
 }
 
 /** Returns enough monitors of this kind to set each of its fields at least once. */
 export function monitorsWithAllFields(kind) {
-  const unused = new Set(
+  const unfilledFields = new Set(
     fieldsForKind(SECTIONS, kind).flatMap((field) => [
       field,
       ...fieldsForKind(field.steps?.sections ?? [], kind),
     ]),
   );
   const monitors = [];
-  while (unused.size > 0) {
+  while (unfilledFields.size > 0) {
     assert.ok(
       monitors.length < VARIANT_COUNT,
-      `${kind} never shows ${[...unused].map(({ path }) => path)}`,
+      `${kind} never shows ${[...unfilledFields].map(({ path }) => path)}`,
     );
-    monitors.push(fillAllFields({ kind }, SECTIONS, kind, monitors.length, unused));
+    monitors.push(fillAllFields({ kind }, SECTIONS, kind, monitors.length, unfilledFields));
   }
   return monitors;
 }
@@ -128,19 +133,22 @@ function differentValue(value) {
     : (ALTERNATIVE_VALUES[value] ?? value.replace(/\d+/, (number) => Number(number) + 1));
 }
 
-/** Replaces default values with other values, so that a test notices if a field is dropped. */
+/**
+ * Gives each field a non-default value. Otherwise, a field that the form dropped would revert to
+ * its default, and the test would still pass.
+ */
 export function withNonDefaultValues(values, kind = values.kind, sections = SECTIONS) {
-  return fieldsForKind(sections, kind).reduce((next, field) => {
+  return fieldsForKind(sections, kind).reduce((updatedValues, field) => {
     const { control = "trimmed", defaultValue, steps } = field;
-    const value = getFieldValue(next, field);
+    const value = getFieldValue(updatedValues, field);
     if (steps)
       return setFieldValue(
-        next,
+        updatedValues,
         field,
         value.map((step) => withNonDefaultValues({ step }, kind, steps.sections).step),
       );
     return defaultValue && value && ["trimmed", "number", "percentage", "list"].includes(control)
-      ? setFieldValue(next, field, differentValue(value))
-      : next;
+      ? setFieldValue(updatedValues, field, differentValue(value))
+      : updatedValues;
   }, values);
 }

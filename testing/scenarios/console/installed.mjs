@@ -10,13 +10,13 @@ import { WAIT_OPTIONS, finishTest, newPage } from "./browser.mjs";
 
 const { ADDRESS, CONTAINER, GATEWAY, EMAIL, PASSWORD } = process.env;
 const ALERT_TIMEOUT_MS = 180_000;
-const messages = new EventEmitter();
+const webhookEvents = new EventEmitter();
 const nextWebhook = (type) =>
-  once(messages, type, { signal: AbortSignal.timeout(ALERT_TIMEOUT_MS) });
+  once(webhookEvents, type, { signal: AbortSignal.timeout(ALERT_TIMEOUT_MS) });
 const runOnHost = (commands) => execFileSync("podman", ["exec", CONTAINER, "sh", "-ec", commands]);
 let targetStatus = 200;
 const server = createServer(async (request, response) => {
-  if (request.method === "POST") messages.emit((await json(request)).type);
+  if (request.method === "POST") webhookEvents.emit((await json(request)).type);
   response.writeHead(request.method === "POST" ? 200 : targetStatus).end();
 })
   .listen(0, GATEWAY)

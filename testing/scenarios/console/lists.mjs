@@ -19,7 +19,7 @@ const TITLE = "Shop (EU) <b>Home</b>";
 const CHART_RANGE_MS = 25_000;
 
 const page = await signInAsOwner({ hasTouch: true });
-const viewer = await inviteAndSignIn(page, "viewer");
+const viewerPage = await inviteAndSignIn(page, "viewer");
 const { failing: failingRegion, record: dnsRecord, begin: startedAt } = await json(process.stdin);
 const monitorRow = (name) =>
   page.locator(".matrix .row", { has: page.getByRole("link", { name }) });
@@ -93,12 +93,12 @@ for (const [url, readySelector] of [
   [`${BASE}/ui/regions/${failingRegion}`, "text=last seen"],
   [monitorUrl, ".plot"],
 ]) {
-  await viewer.goto(url);
-  await viewer.locator(readySelector).first().waitFor(WAIT_OPTIONS);
+  await viewerPage.goto(url);
+  await viewerPage.locator(readySelector).first().waitFor(WAIT_OPTIONS);
   assert.deepEqual(
-    await viewer
+    await viewerPage
       .locator("main .button", { hasText: WRITE_ACTION_LABELS })
-      .or(viewer.getByRole("checkbox"))
+      .or(viewerPage.getByRole("checkbox"))
       .allInnerTexts(),
     [],
   );

@@ -39,13 +39,13 @@ async function visitAndCollectLinks(url) {
   return article.locator("a").evaluateAll((links) => links.map(({ href }) => href));
 }
 
-const pages = new Set([MANUAL_URL]);
+const pageUrls = new Set([MANUAL_URL]);
 const links = new Set();
 let imageCount = 0;
-for (const url of pages) {
+for (const url of pageUrls) {
   for (const link of await visitAndCollectLinks(url)) {
     links.add(link);
-    if (link.startsWith(MANUAL_URL)) pages.add(link.split("#")[0]);
+    if (link.startsWith(MANUAL_URL)) pageUrls.add(link.split("#")[0]);
   }
   imageCount += await article.locator("img").count();
 }
@@ -78,13 +78,13 @@ await page.goto("about:blank");
 await page.goto(new URL(headingHref, BASE).href);
 await waitForHeadingInView();
 
-const owner = await signInAsOwner();
-await owner.getByRole("link", { name: "Maintenance" }).first().click();
-const [help] = await Promise.all([
-  owner.context().waitForEvent("page"),
-  owner.getByRole("link", { name: "Help" }).click(),
+const ownerPage = await signInAsOwner();
+await ownerPage.getByRole("link", { name: "Maintenance" }).first().click();
+const [helpPage] = await Promise.all([
+  ownerPage.context().waitForEvent("page"),
+  ownerPage.getByRole("link", { name: "Help" }).click(),
 ]);
-await help.locator("article").waitFor(WAIT_OPTIONS);
-assert.equal(help.url(), `${MANUAL_URL}/guides/maintenance`);
-await auditBothViewports(help, "manual-signed-in");
+await helpPage.locator("article").waitFor(WAIT_OPTIONS);
+assert.equal(helpPage.url(), `${MANUAL_URL}/guides/maintenance`);
+await auditBothViewports(helpPage, "manual-signed-in");
 await finishTest();

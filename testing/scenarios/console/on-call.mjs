@@ -14,15 +14,15 @@ import {
 } from "./browser.mjs";
 import { callApi, listItems, clickAndConfirm } from "./steps.mjs";
 
-const messages = new EventEmitter();
+const webhookEvents = new EventEmitter();
 const nextWebhook = async (type) =>
-  (await once(messages, type, { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) }))[0];
+  (await once(webhookEvents, type, { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) }))[0];
 let targetStatus = 200;
 // This server is both the monitor's target (GET) and the webhook receiver (POST).
 const server = createServer(async (request, response) => {
   if (request.method === "POST") {
     const message = await json(request);
-    messages.emit(message.type, message);
+    webhookEvents.emit(message.type, message);
   }
   response.writeHead(request.method === "POST" ? 200 : targetStatus).end();
 }).listen(0, "127.0.0.1");

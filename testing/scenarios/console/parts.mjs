@@ -117,10 +117,10 @@ async function invitationShowsInviter() {
     email: "guest@example.com",
     role: "viewer",
   });
-  const guest = await newPage();
-  await guest.goto(`${BASE}/ui/join${new URL(invitation).hash}`);
-  await guest.getByText(`${process.env.EMAIL} has invited you`).waitFor();
-  await auditBothViewports(guest, "invitation");
+  const guestPage = await newPage();
+  await guestPage.goto(`${BASE}/ui/join${new URL(invitation).hash}`);
+  await guestPage.getByText(`${process.env.EMAIL} has invited you`).waitFor();
+  await auditBothViewports(guestPage, "invitation");
 }
 
 await pickerPrefersExistingMonitor();

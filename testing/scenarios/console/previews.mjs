@@ -66,25 +66,25 @@ const flowWithExtraction = {
 };
 assert.equal(JSON.parse((await fetchPreview("", flowWithExtraction)).body).id, "***");
 
-const editor = await inviteAndSignIn(await signInAsOwner(), "editor");
+const editorPage = await inviteAndSignIn(await signInAsOwner(), "editor");
 
 // Clicking a value generates an assertion, which must pass for the same response.
-await fillNewMonitorForm(editor, {
+await fillNewMonitorForm(editorPage, {
   Target: `${origin}/odd`,
   "Auth type": "bearer",
   "Bearer token": REQUEST_SECRET,
 });
-await runCheckAndExpect(editor, "Test passed.");
-for (const value of await editor.locator(".answer > .values button").all()) await value.click();
-assert.equal(await editor.getByLabel(/^Assertion/).count(), 7);
+await runCheckAndExpect(editorPage, "Test passed.");
+for (const value of await editorPage.locator(".answer > .values button").all()) await value.click();
+assert.equal(await editorPage.getByLabel(/^Assertion/).count(), 7);
 
-await runCheckAndExpect(editor, "Test passed.");
-await fillFields(editor, { Target: `${origin}/text` });
-await runCheckAndExpect(editor, "Test failed. The monitor would be down.");
-await editor.getByLabel("Response body").press("Control+a");
-await editor.getByRole("button", { name: '"balance: 12"' }).click();
+await runCheckAndExpect(editorPage, "Test passed.");
+await fillFields(editorPage, { Target: `${origin}/text` });
+await runCheckAndExpect(editorPage, "Test failed. The monitor would be down.");
+await editorPage.getByLabel("Response body").press("Control+a");
+await editorPage.getByRole("button", { name: '"balance: 12"' }).click();
 assert.equal(
-  await editor.getByLabel("Assertion 7").inputValue(),
+  await editorPage.getByLabel("Assertion 7").inputValue(),
   'response.body.contains("balance: 12")',
 );
 
@@ -100,9 +100,9 @@ for (const [name, bearer] of [
     http: { auth: { bearer } },
   });
   assert.match((await fetchPreview("/", monitor)).body, /"balance":12/);
-  await editor.goto(`${BASE}/ui/monitors/${monitor.id}/edit`);
-  await runCheckAndExpect(editor, "Test passed.");
-  await editor.getByText("Only admins can view the response body").waitFor(WAIT_OPTIONS);
-  assert.doesNotMatch(await editor.content(), /balance/);
+  await editorPage.goto(`${BASE}/ui/monitors/${monitor.id}/edit`);
+  await runCheckAndExpect(editorPage, "Test passed.");
+  await editorPage.getByText("Only admins can view the response body").waitFor(WAIT_OPTIONS);
+  assert.doesNotMatch(await editorPage.content(), /balance/);
 }
 await finishTest();

@@ -15,25 +15,25 @@ import {
 const { PASSWORD, HYPERVERGE_TEST_PYTHON } = process.env;
 const { port } = await json(process.stdin);
 const clickButton = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
-const owner = await signInAsOwner();
+const ownerPage = await signInAsOwner();
 
-await owner.goto(`${BASE}/ui/settings?part=email`);
-await owner.getByLabel(/^Host/).fill("127.0.0.1");
-await owner.getByLabel(/^Port/).fill(String(port));
-await owner.getByLabel("From address").fill("alerts@example.com");
-await clickButton(owner, "Send test");
-await owner.getByText("does not support STARTTLS").waitFor(WAIT_OPTIONS);
-await auditBothViewports(owner, "smtp");
+await ownerPage.goto(`${BASE}/ui/settings?part=email`);
+await ownerPage.getByLabel(/^Host/).fill("127.0.0.1");
+await ownerPage.getByLabel(/^Port/).fill(String(port));
+await ownerPage.getByLabel("From address").fill("alerts@example.com");
+await clickButton(ownerPage, "Send test");
+await ownerPage.getByText("does not support STARTTLS").waitFor(WAIT_OPTIONS);
+await auditBothViewports(ownerPage, "smtp");
 
-await owner.getByLabel("Security").selectOption("none");
-await clickButton(owner, "Send test");
-await owner.getByText("test delivered").waitFor(WAIT_OPTIONS);
-await clickButton(owner, "Save");
-await owner.getByRole("button", { name: "Remove" }).waitFor(WAIT_OPTIONS);
+await ownerPage.getByLabel("Security").selectOption("none");
+await clickButton(ownerPage, "Send test");
+await ownerPage.getByText("test delivered").waitFor(WAIT_OPTIONS);
+await clickButton(ownerPage, "Save");
+await ownerPage.getByRole("button", { name: "Remove" }).waitFor(WAIT_OPTIONS);
 
-await clickButton(owner, "Readiness");
-await owner.getByText("0 of 5 ready").waitFor(WAIT_OPTIONS);
-await auditBothViewports(owner, "readiness");
+await clickButton(ownerPage, "Readiness");
+await ownerPage.getByText("0 of 5 ready").waitFor(WAIT_OPTIONS);
+await auditBothViewports(ownerPage, "readiness");
 for (const [item, heading] of [
   ["HTTPS", /HTTPS/],
   ["Recent backup", /Schedule backups/],
@@ -41,9 +41,9 @@ for (const [item, heading] of [
   ["Fallback", /fallback/i],
   ["Regions", /Regions/],
 ]) {
-  await owner.getByRole("link", { name: `Fix: ${item}` }).click();
-  await owner.getByRole("heading", { name: heading }).first().waitFor(WAIT_OPTIONS);
-  await owner.goBack();
+  await ownerPage.getByRole("link", { name: `Fix: ${item}` }).click();
+  await ownerPage.getByRole("heading", { name: heading }).first().waitFor(WAIT_OPTIONS);
+  await ownerPage.goBack();
 }
 
 async function setUpTwoFactor(page) {
@@ -63,19 +63,19 @@ async function setUpTwoFactor(page) {
   await page.getByText("Save these recovery codes").waitFor(WAIT_OPTIONS);
 }
 
-const viewer = await inviteAndSignIn(owner, "viewer");
-await clickButton(owner, "Account");
-await setUpTwoFactor(owner);
+const viewerPage = await inviteAndSignIn(ownerPage, "viewer");
+await clickButton(ownerPage, "Account");
+await setUpTwoFactor(ownerPage);
 // The viewer's requests are denied until they have set up 2FA.
 expectedErrorStatuses.push("403");
-await clickButton(owner, "Organisation");
-await clickButton(owner, "Require 2FA");
-await clickButton(owner.locator("dialog[open]"), "Require 2FA");
-await owner.getByRole("button", { name: "Make 2FA optional" }).waitFor(WAIT_OPTIONS);
-await auditBothViewports(owner, "two-factor-policy");
+await clickButton(ownerPage, "Organisation");
+await clickButton(ownerPage, "Require 2FA");
+await clickButton(ownerPage.locator("dialog[open]"), "Require 2FA");
+await ownerPage.getByRole("button", { name: "Make 2FA optional" }).waitFor(WAIT_OPTIONS);
+await auditBothViewports(ownerPage, "two-factor-policy");
 
-await viewer.reload();
-await setUpTwoFactor(viewer);
-await clickButton(viewer, "Continue");
-await viewer.getByRole("link", { name: "Incidents" }).first().waitFor(WAIT_OPTIONS);
+await viewerPage.reload();
+await setUpTwoFactor(viewerPage);
+await clickButton(viewerPage, "Continue");
+await viewerPage.getByRole("link", { name: "Incidents" }).first().waitFor(WAIT_OPTIONS);
 await finishTest();

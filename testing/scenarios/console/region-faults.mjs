@@ -56,14 +56,14 @@ for (const [device, page] of Object.entries(pages)) {
   );
   const summary = await difference.innerText();
   const detectionSeconds = (Date.now() - (start.earliest + start.latest) / 2) / 1000;
-  const since = new Date(await difference.locator("time").getAttribute("datetime"));
+  const displayedStart = new Date(await difference.locator("time").getAttribute("datetime"));
   assert.ok(
-    since >= start.earliest && since <= start.latest,
-    `the fault did not begin at ${since.toISOString()}`,
+    displayedStart >= start.earliest && displayedStart <= start.latest,
+    `the fault did not begin at ${displayedStart.toISOString()}`,
   );
   assert.equal(
     await difference.locator("time").innerText(),
-    since.toLocaleTimeString("en-GB", { timeZone: TIME_ZONE }),
+    displayedStart.toLocaleTimeString("en-GB", { timeZone: TIME_ZONE }),
   );
   if (IS_CAMPAIGN) await auditPage(page, `${name}-${device}-start`);
   for (const link of clicks)

@@ -47,11 +47,11 @@ async function checkMonitorPage(page) {
   let maxError = 0;
   for (const [region, expected] of Object.entries(quantiles)) {
     for (const [quantile, ms] of Object.entries(expected)) {
-      const shown = await row(region).locator(`[data-label=${quantile}]`).innerText();
-      maxError = Math.max(maxError, Math.abs(toMillis(shown) / ms - 1));
+      const displayedText = await row(region).locator(`[data-label=${quantile}]`).innerText();
+      maxError = Math.max(maxError, Math.abs(toMillis(displayedText) / ms - 1));
       assert.ok(
         maxError <= MAX_QUANTILE_ERROR,
-        `${quantile} of ${region} is ${ms} ms, and the page shows ${shown}`,
+        `${quantile} of ${region} is ${ms} ms, and the page shows ${displayedText}`,
       );
     }
   }
@@ -108,9 +108,9 @@ for (const [size, options] of [
   }
 }
 
-const desktop = await signInAsOwner();
-await checkComparisonPage(desktop);
-await desktop.goto(`${BASE}/ui/regions/${offlineRegion}`);
-await desktop.getByText("No data from this region").waitFor(WAIT_OPTIONS);
-await checkMonitorPage(desktop);
+const desktopPage = await signInAsOwner();
+await checkComparisonPage(desktopPage);
+await desktopPage.goto(`${BASE}/ui/regions/${offlineRegion}`);
+await desktopPage.getByText("No data from this region").waitFor(WAIT_OPTIONS);
+await checkMonitorPage(desktopPage);
 await finishTest();

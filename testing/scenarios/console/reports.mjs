@@ -17,7 +17,7 @@ const daysFromToday = (days) => new Date(Date.now() + days * 86_400_000).toISOSt
 const OUTAGE_DATE = daysFromToday(-2);
 
 const page = await signInAsOwner({ timezoneId: "Asia/Kolkata" });
-const viewer = await inviteAndSignIn(page, "viewer");
+const viewerPage = await inviteAndSignIn(page, "viewer");
 const { monitor, target } = await json(process.stdin);
 
 const pressButton = (name, scope = page) =>
@@ -36,9 +36,9 @@ async function download(format) {
 }
 
 async function expectReadOnlyForViewer(expectedText) {
-  await viewer.goto(page.url());
-  await waitForText(expectedText, viewer);
-  assert.deepEqual(await viewer.locator("main .button").allInnerTexts(), []);
+  await viewerPage.goto(page.url());
+  await waitForText(expectedText, viewerPage);
+  assert.deepEqual(await viewerPage.locator("main .button").allInnerTexts(), []);
 }
 
 await page.goto(`${BASE}/ui/monitors/${monitor}`);
@@ -132,7 +132,7 @@ await clickAndConfirm(page, "Delete");
 await waitForText("No uptime corrections.");
 
 await page.getByRole("link", { name: "SLOs" }).click();
-const checkout = page.locator(".objective", { hasText: "checkout" });
-await clickAndConfirm(checkout, "Delete");
-await checkout.waitFor({ state: "detached" });
+const checkoutSlo = page.locator(".objective", { hasText: "checkout" });
+await clickAndConfirm(checkoutSlo, "Delete");
+await checkoutSlo.waitFor({ state: "detached" });
 await finishTest();

@@ -22,7 +22,7 @@ const TOKEN = "first-token-of-the-shop";
 const ROTATED_TOKEN = "second-token-of-the-shop";
 /** Emits the `Authorization` header of each request. */
 const authHeaders = new EventEmitter();
-const shop = await startJsonServer(({ url, headers: { authorization } }) => {
+const shopOrigin = await startJsonServer(({ url, headers: { authorization } }) => {
   authHeaders.emit(String(authorization));
   return url === "/hook" ||
     [TOKEN, ROTATED_TOKEN].some((token) => authorization === `Bearer ${token}`)
@@ -47,7 +47,11 @@ async function createSecrets(page) {
   await page.getByRole("link", { name: "Secrets" }).click();
   await page.getByText("No secrets yet.").waitFor(WAIT_OPTIONS);
   await page.getByText("Add a secret").click();
-  await addSecret(page, { Name: "no spaces", "Allowed hosts": shop, Value: MULTILINE_SECRET });
+  await addSecret(page, {
+    Name: "no spaces",
+    "Allowed hosts": shopOrigin,
+    Value: MULTILINE_SECRET,
+  });
   assert.match(await fieldError(page, "Name"), /letters, digits/);
 
   const value = page.locator("textarea");
@@ -61,12 +65,16 @@ async function createSecrets(page) {
   await secretRow(page, "UNUSED").waitFor(WAIT_OPTIONS);
   assert.deepEqual([await value.inputValue(), await maskStyle()], ["", "disc"]);
 
-  await addSecret(page, { Name: "SHOP", "Allowed hosts": shop, Value: TOKEN });
+  await addSecret(page, { Name: "SHOP", "Allowed hosts": shopOrigin, Value: TOKEN });
   await secretRow(page, "SHOP").waitFor(WAIT_OPTIONS);
-  await addSecret(page, { Name: "HOOK", "Allowed hosts": shop, Source: `file:${SECRET_FILE}` });
+  await addSecret(page, {
+    Name: "HOOK",
+    "Allowed hosts": shopOrigin,
+    Source: `file:${SECRET_FILE}`,
+  });
   assert.match(await fieldError(page, "Source"), /cannot be read/);
 
-  writeFileSync(SECRET_FILE, `${shop}/hook\n`);
+  writeFileSync(SECRET_FILE, `${shopOrigin}/hook\n`);
   await clickButton(page, "Add");
   await secretRow(page, "HOOK").getByText(`file:${SECRET_FILE}`).waitFor(WAIT_OPTIONS);
 }
@@ -89,7 +97,7 @@ async function useInMonitor(page) {
 
   await clickButton(page, "Create monitor");
   assert.match(await fieldError(page, "Bearer token"), /outside its allowed hosts/);
-  await page.getByLabel("Target").fill(shop);
+  await page.getByLabel("Target").fill(shopOrigin);
   await createMonitor(page);
   await openSecretsPage(page);
   await secretRow(page, "SHOP").getByRole("link", { name: "shop" }).click();
@@ -126,8 +134,8 @@ async function expectButtons(page, name, buttons) {
   assert.deepEqual(await secretRow(page, name).getByRole("button").allInnerTexts(), buttons);
 }
 
-async function rotateAsEditor(owner) {
-  const page = await inviteAndSignIn(owner, "editor");
+async function rotateAsEditor(ownerPage) {
+  const page = await inviteAndSignIn(ownerPage, "editor");
   await openSecretsPage(page);
   await expectButtons(page, "SHOP", ["Copy reference", "Rotate"]);
   await expectButtons(page, "HOOK", ["Copy reference"]);
@@ -141,8 +149,8 @@ async function rotateAsEditor(owner) {
   });
 }
 
-async function readAsViewer(owner) {
-  const page = await inviteAndSignIn(owner, "viewer");
+async function readAsViewer(ownerPage) {
+  const page = await inviteAndSignIn(ownerPage, "viewer");
   await page.goto(`${BASE}/ui/secrets`, { waitUntil: "networkidle" });
   await expectButtons(page, "SHOP", ["Copy reference"]);
   assert.equal(await page.getByText("Add a secret").count(), 0);
@@ -163,9 +171,9 @@ async function changeAndDelete(page) {
   assert.match(await fieldError(page, "Allowed hosts"), /shop/);
   await auditBothViewports(page, "secrets-change");
 
-  await save(page, `${shop}, *.example.com`);
+  await save(page, `${shopOrigin}, *.example.com`);
   await secretRow(page, "SHOP").locator("dd", { hasText: "*.example.com" }).waitFor(WAIT_OPTIONS);
-  await save(staleTab, shop);
+  await save(staleTab, shopOrigin);
   await staleTab
     .getByText("Someone else changed this while you were editing.")
     .waitFor(WAIT_OPTIONS);
@@ -203,7 +211,7 @@ async function missingSourceOpensIncident(page) {
   assert.equal(await page.getByText("Refresh failing").count(), 0);
 }
 
-const owner = await signInAsOwner({ permissions: ["clipboard-read", "clipboard-write"] });
+const ownerPage = await signInAsOwner({ permissions: ["clipboard-read", "clipboard-write"] });
 for (const step of [
   createSecrets,
   useInMonitor,
@@ -213,5 +221,5 @@ for (const step of [
   changeAndDelete,
   missingSourceOpensIncident,
 ])
-  await step(owner);
+  await step(ownerPage);
 await finishTest();

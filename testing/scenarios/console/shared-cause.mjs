@@ -14,21 +14,23 @@ import { callApi, listItems, clickButton } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
 const MONITOR_COUNT = 6;
-const RUNBOOK = `${BASE}/ui/manual`;
+const RUNBOOK_URL = `${BASE}/ui/manual`;
 const GROUPING_WAIT_OPTIONS = { timeout: 90_000 };
 
 // Sign in first, because loading the console can make checks time out on a busy machine.
 const page = await signInAsOwner({ timezoneId: "UTC" });
 let isBroken = false;
-const shop = await startJsonServer(({ method }) => (isBroken && method === "GET" ? null : {}));
-await callApi("POST", "/channels", { name: "pager", kind: "webhook", config: { url: shop } });
+const shopOrigin = await startJsonServer(({ method }) =>
+  isBroken && method === "GET" ? null : {},
+);
+await callApi("POST", "/channels", { name: "pager", kind: "webhook", config: { url: shopOrigin } });
 for (let number = 0; number < MONITOR_COUNT; number += 1) {
   await callApi("POST", "/monitors", {
     name: `shop-${number}`,
-    target: `${shop}/${number}`,
+    target: `${shopOrigin}/${number}`,
     interval: "2s",
     timeout: "2s",
-    runbook: RUNBOOK,
+    runbook: RUNBOOK_URL,
   });
 }
 const expectCount = (selector, count) =>
@@ -62,11 +64,11 @@ async function monitorPageLinksToIncidentDetails() {
     .click(WAIT_OPTIONS);
   await page
     .locator(".headline")
-    .getByRole("link", { name: `${shop}/4` })
+    .getByRole("link", { name: `${shopOrigin}/4` })
     .waitFor(WAIT_OPTIONS);
   assert.equal(
     await page.getByRole("link", { name: "Open runbook" }).getAttribute("href"),
-    RUNBOOK,
+    RUNBOOK_URL,
   );
   await page.locator(".evidence").getByText("Response body (excerpt)").waitFor(WAIT_OPTIONS);
   await auditBothViewports(page, "cause-incident");
@@ -99,14 +101,14 @@ async function unsilencingEndsEverySilence(incidentId) {
 }
 
 async function signInReturnsToIncident(incidentId) {
-  const visitor = await newPage();
-  await visitor.goto(`${BASE}/#incident-${incidentId}`);
-  await visitor.getByText("Sign in to view this incident").waitFor(WAIT_OPTIONS);
-  await visitor.getByLabel("Email").fill(EMAIL);
-  await visitor.getByLabel("Password").fill(PASSWORD);
-  await clickButton(visitor, "Sign in");
-  await visitor.getByRole("heading", { name: "shop-4" }).waitFor(WAIT_OPTIONS);
-  await visitor.context().close();
+  const visitorPage = await newPage();
+  await visitorPage.goto(`${BASE}/#incident-${incidentId}`);
+  await visitorPage.getByText("Sign in to view this incident").waitFor(WAIT_OPTIONS);
+  await visitorPage.getByLabel("Email").fill(EMAIL);
+  await visitorPage.getByLabel("Password").fill(PASSWORD);
+  await clickButton(visitorPage, "Sign in");
+  await visitorPage.getByRole("heading", { name: "shop-4" }).waitFor(WAIT_OPTIONS);
+  await visitorPage.context().close();
 }
 
 async function incidentListCollapsesAndFilters() {

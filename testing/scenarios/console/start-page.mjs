@@ -13,7 +13,9 @@ import {
 } from "./browser.mjs";
 
 const LONG_WAIT_OPTIONS = { timeout: 90_000 };
-/** The displayed start can be early by an agent heartbeat, or late by the notification delay. */
+/**
+ * The displayed start time can be up to one agent heartbeat early, or one notification delay late.
+ */
 const TOLERANCE_MS = 20_000;
 
 const page = await signInAsOwner();
@@ -33,19 +35,19 @@ async function expectProblem(selector, text, startedAt) {
     });
   });
 
-  const since = await line.locator("time").first().getAttribute("datetime");
+  const displayedStart = await line.locator("time").first().getAttribute("datetime");
   assert.ok(
-    Math.abs(Date.parse(since) - startedAt) < TOLERANCE_MS,
-    `${text} did not begin at ${since}`,
+    Math.abs(Date.parse(displayedStart) - startedAt) < TOLERANCE_MS,
+    `${text} did not begin at ${displayedStart}`,
   );
   assert.equal(await statusSection.locator(".banner.up").count(), 0);
 }
 
-async function expectHealthy({ place }) {
+async function expectHealthy({ name: region }) {
   await page.goto(`${BASE}/ui/`);
   const healthyBanner = statusSection.locator(".banner.up", { hasText: "All 2 monitors are up" });
   await healthyBanner.waitFor(LONG_WAIT_OPTIONS);
-  await waitForRegionTile(place, "up", "2 up");
+  await waitForRegionTile(region, "up", "2 up");
   await page.locator(".matrix .bars .up").nth(1).waitFor(LONG_WAIT_OPTIONS);
 
   expectedErrorStatuses.push("503");
@@ -60,30 +62,30 @@ async function expectHealthy({ place }) {
   await healthyBanner.waitFor(LONG_WAIT_OPTIONS);
 }
 
-async function expectSlowRegion({ place, began: startedAt }) {
-  await expectProblem(".differences .degraded", new RegExp(`${place}: .*normally`), startedAt);
-  await waitForRegionTile(place, "degraded", "Slow");
+async function expectSlowRegion({ name: region, startedAt }) {
+  await expectProblem(".differences .degraded", new RegExp(`${region}: .*normally`), startedAt);
+  await waitForRegionTile(region, "degraded", "Slow");
 }
 
-async function expectOutage({ place, began: startedAt }) {
-  await expectProblem(".banner.down", new RegExp(`login is down.*${place}`), startedAt);
-  await waitForRegionTile(place, "down", "1 down");
+async function expectOutage({ name: region, startedAt }) {
+  await expectProblem(".banner.down", new RegExp(`login is down.*${region}`), startedAt);
+  await waitForRegionTile(region, "down", "1 down");
   await page
     .locator(".matrix .row.down", { hasText: "Down for" })
     .locator(".bars .down")
     .waitFor(LONG_WAIT_OPTIONS);
 }
 
-const expectFailingChannel = ({ place, began: startedAt }) =>
-  expectProblem(".banner.degraded", `Notifications to ${place} are failing`, startedAt);
+const expectFailingChannel = ({ name: channel, startedAt }) =>
+  expectProblem(".banner.degraded", `Notifications to ${channel} are failing`, startedAt);
 
-async function expectOfflineRegion({ place, began: startedAt }) {
+async function expectOfflineRegion({ name: region, startedAt }) {
   await expectProblem(
     ".banner.degraded",
-    new RegExp(`${place}.* offline|offline.* ${place}`),
+    new RegExp(`${region}.* offline|offline.* ${region}`),
     startedAt,
   );
-  await waitForRegionTile(place, "degraded", "Offline");
+  await waitForRegionTile(region, "degraded", "Offline");
   await page
     .locator(".matrix .row", { hasText: "cart" })
     .getByText("no agent online")
@@ -91,7 +93,7 @@ async function expectOfflineRegion({ place, began: startedAt }) {
   await auditBothViewports(page, "start-page");
 }
 
-async function checkSorting({ place }) {
+async function checkSorting({ name: region }) {
   const expectOrder = (names) =>
     page.waitForFunction(
       (expectedNames) =>
@@ -102,14 +104,14 @@ async function checkSorting({ place }) {
     );
   await expectOrder("login,cart");
 
-  const clicks = [
+  const sortCases = [
     ["Monitor", "name", "cart,login"],
     ["Uptime", "uptime", "login,cart"],
     ["Uptime", "-uptime", "cart,login"],
-    [place, `-region:${place}`, "login,cart"],
-    [place, `region:${place}`, "cart,login"],
+    [region, `-region:${region}`, "login,cart"],
+    [region, `region:${region}`, "cart,login"],
   ];
-  for (const [column, sort, names] of clicks) {
+  for (const [column, sort, names] of sortCases) {
     await page.getByRole("columnheader").getByRole("button", { name: column }).press("Enter");
     await expectOrder(names);
     assert.equal(new URL(page.url()).searchParams.get("sort"), sort);

@@ -23,7 +23,7 @@ import { callApi, listItems, clickButton } from "./steps.mjs";
 const { EMAIL, PASSWORD } = process.env;
 const MAX_CLICKS = 12;
 const receiver = new EventEmitter();
-const webhook = await startJsonServer(({ body }) => ({
+const webhookOrigin = await startJsonServer(({ body }) => ({
   heard: receiver.emit("message", JSON.parse(body)),
 }));
 const nextMessage = async () =>
@@ -93,7 +93,7 @@ async function addFirstMonitor(page) {
 }
 
 async function sendTestNotification(page) {
-  await clickAndType(page, "URL", webhook);
+  await clickAndType(page, "URL", webhookOrigin);
   await clickButton(page, "Add and send a test");
   await page.getByText("Notifications to private addresses are blocked").waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByText("Setup complete").count(), 0);
@@ -145,12 +145,12 @@ async function privateHostnamePromptsForNetwork(page) {
     { times: 1 },
   );
   await clickButton(page, "Check from every region");
-  for (const [typed, shown] of [
+  for (const [typedText, displayedText] of [
     ["10.0.0.0/8", "10.0.0.0/8"],
     ["10.0.0.7; id", "ADDRESS"],
   ]) {
-    await page.getByLabel("IP address or CIDR range").fill(typed);
-    await page.getByText(`sudo hyperverge-agent allow ${shown} &&`).waitFor();
+    await page.getByLabel("IP address or CIDR range").fill(typedText);
+    await page.getByText(`sudo hyperverge-agent allow ${displayedText} &&`).waitFor();
   }
   await page.getByText("In a container").click();
   await auditBothViewports(page, "start-5-private-name");

@@ -108,10 +108,10 @@ async function createWindow(page) {
 }
 
 async function saveUnchanged(page, text, path) {
-  const before = await latestItem(path);
+  const originalItem = await latestItem(path);
   await clickButton(page.locator("li", { hasText: text }), "Edit");
   await submit(page, "Save");
-  assert.deepEqual(await latestItem(path), before);
+  assert.deepEqual(await latestItem(path), originalItem);
   await clickButton(page.locator("li", { hasText: text }), "Edit");
 }
 
@@ -226,14 +226,14 @@ const waitForPublicText = (text) =>
   waitForPublicPage(text, async (response) => (await response.text()).includes(text));
 
 async function checkPublicPage(page) {
-  const at = new Date(Date.now() - 10 * 86_400_000).toISOString();
+  const tenDaysAgo = new Date(Date.now() - 10 * 86_400_000).toISOString();
   await callApi("POST", "status-posts", {
     page: "store",
     kind: "incident",
     title: "Slow refunds",
     parts: ["Payments API"],
-    starts_at: at,
-    updates: [{ at, state: "over", text: "Refunds are fast again." }],
+    starts_at: tenDaysAgo,
+    updates: [{ at: tenDaysAgo, state: "over", text: "Refunds are fast again." }],
   });
   await waitForPublicText("Slow refunds");
 
@@ -296,8 +296,8 @@ async function canBeEmbeddedBy(site) {
   return count > 0;
 }
 
-async function viewerSeesNoButtons(owner) {
-  const page = await inviteAndSignIn(owner, "viewer");
+async function viewerSeesNoButtons(ownerPage) {
+  const page = await inviteAndSignIn(ownerPage, "viewer");
   for (const section of ["Maintenance", "Status pages"]) {
     await page.getByRole("link", { name: section }).click();
     await page.getByRole("heading", { name: section, exact: true }).waitFor(WAIT_OPTIONS);
@@ -323,20 +323,20 @@ async function checkPasswordProtection(page) {
   await saveUnchanged(page, "/status/store", "status-pages");
   await waitForPublicPage("the status 401", (response) => response.status === 401);
 
-  const visitor = await newPage({ javaScriptEnabled: false });
-  await visitor.goto(PUBLIC_URL);
+  const visitorPage = await newPage({ javaScriptEnabled: false });
+  await visitorPage.goto(PUBLIC_URL);
   for (const [password, expectedText] of [
     ["a guess", "Incorrect password. Try again."],
     ["open sesame", "Subscribe to updates"],
   ]) {
-    await visitor.getByLabel("Password").fill(password);
-    await clickButton(visitor, "View status page");
-    await visitor.getByText(expectedText).waitFor(WAIT_OPTIONS);
+    await visitorPage.getByLabel("Password").fill(password);
+    await clickButton(visitorPage, "View status page");
+    await visitorPage.getByText(expectedText).waitFor(WAIT_OPTIONS);
   }
 
-  await visitor.getByRole("link", { name: "Subscribe to updates" }).click();
-  await visitor.getByLabel("Email address or webhook URL").waitFor(WAIT_OPTIONS);
-  await visitor.context().close();
+  await visitorPage.getByRole("link", { name: "Subscribe to updates" }).click();
+  await visitorPage.getByLabel("Email address or webhook URL").waitFor(WAIT_OPTIONS);
+  await visitorPage.context().close();
   await page.getByLabel("Remove the password").check();
   await submit(page, "Save");
   await waitForPublicText("Subscribe to updates");
@@ -366,15 +366,15 @@ async function replaceLogo(page) {
 async function exportedCopyExpires() {
   const context = await browser.newContext();
   await context.clock.setFixedTime(Date.now() + 3_600_000);
-  const visitor = await context.newPage();
-  const html = await (await visitor.goto(PUBLIC_URL)).text();
-  assert.equal(await visitor.locator(".outdated").count(), 0);
+  const visitorPage = await context.newPage();
+  const html = await (await visitorPage.goto(PUBLIC_URL)).text();
+  assert.equal(await visitorPage.locator(".outdated").count(), 0);
 
   const body = html.replace('href="store/subscribe" data-href=', "href=");
-  await visitor.route(PUBLIC_URL, (route) => route.fulfill({ contentType: "text/html", body }));
-  await visitor.reload();
-  await visitor.getByRole("heading", { name: "Current status unknown" }).waitFor(WAIT_OPTIONS);
-  assert.match(await visitor.getByRole("alert").textContent(), /out of date/);
+  await visitorPage.route(PUBLIC_URL, (route) => route.fulfill({ contentType: "text/html", body }));
+  await visitorPage.reload();
+  await visitorPage.getByRole("heading", { name: "Current status unknown" }).waitFor(WAIT_OPTIONS);
+  assert.match(await visitorPage.getByRole("alert").textContent(), /out of date/);
   await context.close();
 }
 

@@ -20,7 +20,7 @@ const WRITE_ACTION_LABELS =
 const alerts = new EventEmitter();
 let isUp = true;
 const target = await startJsonServer(({ url }) => (isUp && url !== "/index" ? {} : null));
-const webhook = await startJsonServer(({ url }) => {
+const webhookOrigin = await startJsonServer(({ url }) => {
   alerts.emit(url);
   return {};
 });
@@ -40,7 +40,7 @@ async function createOtherTeam() {
     name: "search-hook",
     team,
     kind: "webhook",
-    config: { url: `${webhook}/search` },
+    config: { url: `${webhookOrigin}/search` },
   });
   await callApi("POST", "/routes", {
     name: "search-route",
@@ -70,15 +70,15 @@ async function createOtherTeam() {
 
 /** Waits until the user's role and `text` have loaded, because actions appear only then. */
 async function expectNoActions(page, path, text) {
-  const account = page.waitForResponse("**/api/v1/me");
+  const accountResponse = page.waitForResponse("**/api/v1/me");
   await page.goto(`${BASE}/ui${path}`);
-  await (await account).finished();
+  await (await accountResponse).finished();
   const main = page.locator("main");
   await main.getByText(text).first().waitFor(WAIT_OPTIONS);
-  const offered = main
+  const offeredActions = main
     .getByRole("button", { name: WRITE_ACTION_LABELS })
     .or(main.getByRole("link", { name: WRITE_ACTION_LABELS }));
-  assert.deepEqual(await offered.allInnerTexts(), [], path);
+  assert.deepEqual(await offeredActions.allInnerTexts(), [], path);
 }
 
 async function otherTeamIsReadOnly(page) {
@@ -110,7 +110,7 @@ async function setUpAlerting(page) {
   await clickButton(page, "Add a channel");
   await clickButton(page, "Webhook");
   await page.getByLabel("Name").fill("pay-hook");
-  await page.getByLabel("URL").fill(`${webhook}/payments`);
+  await page.getByLabel("URL").fill(`${webhookOrigin}/payments`);
   assert.equal(await page.getByLabel("Default channel").count(), 0);
   await auditBothViewports(page, "teams-channel");
   await clickButton(page, "Add");
@@ -169,9 +169,9 @@ async function acknowledgeAlert(page) {
 }
 
 await createOtherTeam();
-const owner = await signInAsOwner();
-const page = await inviteAndSignIn(owner, "team editor", "payments");
-await auditBothViewports(owner, "teams-users");
+const ownerPage = await signInAsOwner();
+const page = await inviteAndSignIn(ownerPage, "team editor", "payments");
+await auditBothViewports(ownerPage, "teams-users");
 for (const step of [otherTeamIsReadOnly, setUpAlerting, filterDashboard, acknowledgeAlert])
   await step(page);
 await finishTest();

@@ -24,7 +24,7 @@ const receiver = createServer((request, response) => {
   receivedPaths.push(request.url);
   response.end("ok");
 });
-await new Promise((listening) => receiver.listen(0, "127.0.0.1", listening));
+await new Promise((resolve) => receiver.listen(0, "127.0.0.1", resolve));
 const RECEIVER_URL = `http://127.0.0.1:${receiver.address().port}`;
 const listRow = (page, name) =>
   page.locator("li.channel", { has: page.getByText(name, { exact: true }) });
@@ -69,8 +69,11 @@ async function channelExamplesAreAccepted(page) {
       ["name"],
       await response.text(),
     );
-    const sent = response.request().postDataJSON();
-    await callApi("POST", "/channels/preview", { kind: sent.kind, config: sent.config });
+    const requestBody = response.request().postDataJSON();
+    await callApi("POST", "/channels/preview", {
+      kind: requestBody.kind,
+      config: requestBody.config,
+    });
   }
   await clickButton(form, "Cancel");
 }
@@ -140,11 +143,11 @@ async function savingUnchangedChannelKeepsFields(page) {
       ...(await callApi("GET", `/channels/${id}`)),
       revision: 0,
     });
-    const before = await fetchChannel();
+    const originalChannel = await fetchChannel();
     await page.reload();
     await clickButton(listRow(page, kind), "Edit");
     await submit(listRow(page, kind).locator("form").first(), "Save");
-    assert.deepEqual(await fetchChannel(), before);
+    assert.deepEqual(await fetchChannel(), originalChannel);
   }
 }
 
@@ -248,8 +251,8 @@ async function bulkEditMonitors(page) {
   );
 }
 
-async function viewerSeesNoWriteActions(owner) {
-  const page = await inviteAndSignIn(owner, "viewer");
+async function viewerSeesNoWriteActions(ownerPage) {
+  const page = await inviteAndSignIn(ownerPage, "viewer");
   const writeActionLabels =
     /^(Add|New|Edit|Change|Delete|Import|Clone|Pause|Resume|Silence|Send|Disable|Drain|Revoke|Check from|Run traceroute|Generate install command|Write|Plan)\b/;
   const { id } = await callApi("GET", "/monitors/shop");

@@ -66,10 +66,10 @@ def send(port: int, request: str, headers: dict[str, str], body: object) -> Resp
             method, f"/api/v1{path}", None if body is None else json.dumps(body), headers
         )
         response = connection.getresponse()
-        recorded = {
+        recorded_headers = {
             name: response.headers[name] for name in RECORDED_HEADERS if name in response.headers
         }
-        return Response(response.status, recorded, json.loads(response.read() or "null"))
+        return Response(response.status, recorded_headers, json.loads(response.read() or "null"))
 
 
 def mask(value: object, field: str = "") -> object:
@@ -127,8 +127,8 @@ def control_plane(bin_dir: Path) -> Iterator[int]:
             mail.smtp_url = "smtp://127.0.0.1:{smtp.getsockname()[1]}"
             log.level = "error"
         """)
-        # The other roles generate the keys. Restart without them, so that only the requests change
-        # any state.
+        # The first run, with all roles, generates the keys. Restart with only the API role, so that
+        # no background task changes the database.
         with serve(bin_dir, config, "api,gateway,scheduler"):
             wait_until_listening(port)
         with serve(bin_dir, config, "api"):

@@ -59,11 +59,13 @@ export async function updateInterval(ids: string[], interval: string): Promise<s
   const eligibleIds = excludeHeartbeats(ids, monitors);
   const idByName = new Map(eligibleIds.map((id) => [monitors?.get(id)?.name, id]));
   const firstAttempt = await patchInBatches(eligibleIds, { interval });
-  const { slow = [], others = [] } = Object.groupBy(firstAttempt.refused, (rejection) =>
-    timeoutExceedsInterval(rejection) && idByName.has(rejection.name) ? "slow" : "others",
+  const { slow: timeoutRejections = [], others: otherRejections = [] } = Object.groupBy(
+    firstAttempt.refused,
+    (rejection) =>
+      timeoutExceedsInterval(rejection) && idByName.has(rejection.name) ? "slow" : "others",
   );
   const secondAttempt = await patchInBatches(
-    slow.flatMap(({ name }) => idByName.get(name) ?? []),
+    timeoutRejections.flatMap(({ name }) => idByName.get(name) ?? []),
     { interval, timeout: interval },
   );
   const notes: string[] = [];
@@ -81,7 +83,7 @@ export async function updateInterval(ids: string[], interval: string): Promise<s
   return summariseOrThrow(
     {
       changed: firstAttempt.changed + secondAttempt.changed,
-      refused: [...others, ...secondAttempt.refused],
+      refused: [...otherRejections, ...secondAttempt.refused],
     },
     notes,
   );

@@ -8,7 +8,7 @@ import type { Incident, PageIncident } from "./types";
 const MAX_INCIDENTS = 100;
 const REFRESH_SECONDS = 5;
 /**
- * These bound the dashboard's requests. Monitors in further or larger groups are listed
+ * Limits how many requests the dashboard sends. Monitors whose group exceeds a limit are listed
  * individually.
  */
 const MAX_LOADED_GROUPS = 8;
@@ -28,7 +28,10 @@ export const OpenIncidentsContext = createContext<Pick<Loaded<PageIncident>, "da
   error: "",
 });
 
-/** The open incidents of these comma-separated teams, or all of them if `team` is empty. */
+/**
+ * Returns the open incidents of the teams in `team`, a comma-separated list. An empty list selects
+ * every team.
+ */
 export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data" | "error"> {
   const allIncidents = useContext(OpenIncidentsContext);
   const teamIncidents = useLoad(
@@ -41,14 +44,14 @@ export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data
 }
 
 /** Loads the unresolved members of the groups that the given incidents belong to. */
-export function useGroupMembers(causes: Incident[]): Incident[] {
-  let total = 0;
-  const groups = causes
+export function useGroupMembers(primaryIncidents: Incident[]): Incident[] {
+  let memberCount = 0;
+  const groups = primaryIncidents
     .flatMap((incident) => sharedCause(incident) ?? [])
     .slice(0, MAX_LOADED_GROUPS)
     .filter(({ unresolved_count = 0 }) => {
-      total += unresolved_count;
-      return total <= MAX_LOADED_MEMBERS;
+      memberCount += unresolved_count;
+      return memberCount <= MAX_LOADED_MEMBERS;
     });
 
   const key = groups.map(({ id, unresolved_count }) => `${id} ${unresolved_count}`).join();

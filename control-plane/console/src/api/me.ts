@@ -25,7 +25,7 @@ export const mayUse = (team: Team): boolean =>
 
 export const usesTeams = (): boolean => Boolean(me.value?.all_teams?.length);
 
-/** The team that a team editor's new resources start with. */
+/** The default team for resources that a team editor creates. */
 export const defaultTeam = (): string | undefined =>
   isTeamEditor(me.value) ? me.value?.teams?.[0] : undefined;
 

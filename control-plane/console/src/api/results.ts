@@ -15,9 +15,9 @@ export async function fetchFirstNonEmptyPage({
 
   let page = await fetchPage(query?.cursor);
   for (
-    let skipped = 0;
-    page.items.length === 0 && page.next_cursor && skipped < MAX_EMPTY_PAGES;
-    skipped += 1
+    let skippedPages = 0;
+    page.items.length === 0 && page.next_cursor && skippedPages < MAX_EMPTY_PAGES;
+    skippedPages += 1
   ) {
     page = await fetchPage(page.next_cursor);
   }

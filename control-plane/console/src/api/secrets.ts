@@ -3,6 +3,9 @@ import { type Loaded, useAll } from "./load";
 import type { Secret } from "./types";
 
 export function useSecrets(refreshSeconds = 0): Loaded<Secret[]> {
-  const loaded = useAll("/secrets", refreshSeconds);
-  return { ...loaded, data: loaded.data?.toSorted((a, b) => a.name.localeCompare(b.name)) };
+  const secretsQuery = useAll("/secrets", refreshSeconds);
+  return {
+    ...secretsQuery,
+    data: secretsQuery.data?.toSorted((a, b) => a.name.localeCompare(b.name)),
+  };
 }

@@ -4,8 +4,8 @@ import { hasRole, mayEdit } from "./me";
 import type { Incident, MaintenanceWindow, Silence } from "./types";
 
 /**
- * An incident's silence can affect several teams, so a team editor may only edit it from the
- * incident's page, and only if the incident isn't part of a group.
+ * Silencing a grouped incident can affect several teams. A team editor may therefore edit an
+ * incident's silence only if the incident is ungrouped, and only from the incident's page.
  */
 export function mayEditSuppression(
   suppression: MaintenanceWindow | Silence,

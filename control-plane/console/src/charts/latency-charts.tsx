@@ -56,19 +56,19 @@ export function RegionsChart({
   quantile,
 }: ChartProps & { quantile: Quantile }): JSX.Element {
   const [activeStep, setActiveStep] = useState<number | null>(null);
-  const { band } = selected;
+  const { band: baseline } = selected;
   const scale = useMemo(
     () =>
       createScale(
         seriesSteps(series),
         [
-          band?.usual,
-          band?.limit,
+          baseline?.usual,
+          baseline?.limit,
           ...series.regions.flatMap(({ points }) => points.map((point) => point[quantile])),
         ],
         "lines",
       ),
-    [series, quantile, band],
+    [series, quantile, baseline],
   );
 
   const lines = regionStats.map(({ region }, regionIndex) => {
@@ -97,7 +97,7 @@ export function RegionsChart({
           slowdowns={regionStats.flatMap((stats) => stats.slowdowns)}
           scale={scale}
         />
-        {band && <BaselineBand band={band} scale={scale} />}
+        {baseline && <BaselineBand band={baseline} scale={scale} />}
         <FailureMarks series={series.regions} scale={scale} />
         {lines
           .toSorted((a, b) => Number(a.isSelected) - Number(b.isSelected))
@@ -116,8 +116,8 @@ export function RegionsChart({
         <b>{time}</b>
         <span>
           <i class="dot band" />{" "}
-          {band
-            ? `Baseline in ${selected.region}: ${millis(band.usual)}, up to ${millis(band.limit)}`
+          {baseline
+            ? `Baseline in ${selected.region}: ${millis(baseline.usual)}, up to ${millis(baseline.limit)}`
             : `${selected.region} has no baseline yet`}
         </span>
         <span>

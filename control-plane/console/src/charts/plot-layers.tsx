@@ -61,8 +61,8 @@ export const PhaseAreas = memo(
       );
 
     const areas = PHASES.map((phase, index) => {
-      const upper = stackedHeights(index + 1).map((y, step) => `V${y}H${stepToX(step + 1)}`);
-      const lower = stackedHeights(index)
+      const upperEdge = stackedHeights(index + 1).map((y, step) => `V${y}H${stepToX(step + 1)}`);
+      const lowerEdge = stackedHeights(index)
         .map((y, step) => `V${y}H${stepToX(step)}`)
         .reverse();
 
@@ -70,7 +70,7 @@ export const PhaseAreas = memo(
         <path
           key={phase}
           class={`phase ${phase}`}
-          d={`M0 ${VIEWBOX_SIZE}${upper.join("")}${lower.join("")}Z`}
+          d={`M0 ${VIEWBOX_SIZE}${upperEdge.join("")}${lowerEdge.join("")}Z`}
         />
       );
     });

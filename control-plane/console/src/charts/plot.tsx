@@ -33,7 +33,7 @@ export function Plot({
   children,
 }: PlotProps): JSX.Element {
   /** Where the current selection started, as an interval index and a screen position. */
-  const [anchor, setAnchor] = useState<{ step: number; px: number } | null>(null);
+  const [selectionStart, setAnchor] = useState<{ step: number; px: number } | null>(null);
   const lastStep = scale.steps - 1;
   const clampStep = (step: number): number => Math.max(0, Math.min(lastStep, Math.floor(step)));
   const stepTime = (step: number): number => scale.from + step * scale.stepMs;
@@ -70,8 +70,8 @@ export function Plot({
   };
 
   const handlePointerUp = (event: PointerEvent): void => {
-    if (anchor && Math.abs(event.clientX - anchor.px) >= MIN_DRAG_PX) {
-      zoomToSteps(anchor.step, stepAt(event));
+    if (selectionStart && Math.abs(event.clientX - selectionStart.px) >= MIN_DRAG_PX) {
+      zoomToSteps(selectionStart.step, stepAt(event));
     } else {
       setAnchor(null);
     }
@@ -92,7 +92,7 @@ export function Plot({
     const zoomFactor =
       event.ctrlKey || event.metaKey ? undefined : { "+": 0.5, "=": 0.5, "-": 2 }[event.key];
     if (targetStep !== undefined) {
-      setAnchor(event.shiftKey ? (anchor ?? { step: currentStep, px: 0 }) : null);
+      setAnchor(event.shiftKey ? (selectionStart ?? { step: currentStep, px: 0 }) : null);
       setActiveStep(clampStep(targetStep));
     } else if (zoomFactor) {
       zoomTo(
@@ -103,7 +103,7 @@ export function Plot({
         ),
       );
     } else if (event.key === "Enter") {
-      zoomToSteps(anchor?.step ?? currentStep, currentStep);
+      zoomToSteps(selectionStart?.step ?? currentStep, currentStep);
     } else if (event.key === "Escape") {
       clearSelection();
     } else {
@@ -151,11 +151,11 @@ export function Plot({
             d={yTicks.map((ms) => `M0 ${scale.y(ms)}H${VIEWBOX_SIZE}`).join("")}
           />
           {children}
-          {anchor && activeStep !== null && (
+          {selectionStart && activeStep !== null && (
             <rect
               class="zone"
-              x={Math.min(anchor.step, activeStep) * stepWidth}
-              width={(Math.abs(anchor.step - activeStep) + 1) * stepWidth}
+              x={Math.min(selectionStart.step, activeStep) * stepWidth}
+              width={(Math.abs(selectionStart.step - activeStep) + 1) * stepWidth}
               height={VIEWBOX_SIZE}
             />
           )}

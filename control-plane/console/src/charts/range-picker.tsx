@@ -44,7 +44,7 @@ export function RangePicker({ range }: { range: TimeRange }): JSX.Element {
   );
 }
 
-const BOUNDS = [
+const PERIOD_FIELDS = [
   ["from", "From"],
   ["to", "To"],
 ] as const;
@@ -72,7 +72,7 @@ function CustomRangeForm({ period }: { period: Period }): JSX.Element {
 
   return (
     <form class="inline" onSubmit={submit}>
-      {BOUNDS.map(([bound, label]) => (
+      {PERIOD_FIELDS.map(([bound, label]) => (
         <Field key={bound} name={bound} label={utc.value ? `${label} (UTC)` : label}>
           <input
             type="datetime-local"

@@ -9,7 +9,7 @@ export interface CauseGroup {
   isExpanded: boolean;
 }
 
-/** Each cause takes the position of its first monitor. `expanded` contains group IDs. */
+/** Each group's row replaces the row of its first monitor. `expanded` contains group IDs. */
 export function collapseByCause(
   items: BoardItem[],
   members: Incident[],

@@ -10,7 +10,8 @@ import { filterBoardByTeams, filterDifferences } from "./teams";
 
 const REFRESH_SECONDS = 5;
 /**
- * The API's page size limit. Problems with agents or channels beyond it still appear as incidents.
+ * The API's maximum page size. Agents and channels after the first page aren't loaded, but their
+ * problems still appear as incidents.
  */
 export const MAX_PAGE_SIZE = 200;
 
@@ -34,8 +35,8 @@ export const useAgents = (): Loaded<PageAgent> =>
 
 /** The result is memoised until the set of offline regions changes. */
 export function useOfflineRegions({ data }: Loaded<PageAgent>): OfflineRegions {
-  const offline = offlineRegions(data?.items ?? []);
-  return useMemo(() => offline, [[...offline].join()]);
+  const lastHeartbeatByRegion = offlineRegions(data?.items ?? []);
+  return useMemo(() => lastHeartbeatByRegion, [[...lastHeartbeatByRegion].join()]);
 }
 
 /** `teams` is comma-separated, or empty for all monitors. */

@@ -30,17 +30,19 @@ export function offlineRegions(agents: Agent[]): OfflineRegions {
 
 export const markOfflineStats = (
   allRegions: RegionFigures[],
-  offline: OfflineRegions,
+  lastHeartbeatByRegion: OfflineRegions,
 ): RegionFigures[] =>
   allRegions.map((stats) =>
-    stats.state === "up" && offline.has(stats.region) ? { ...stats, state: "unknown" } : stats,
+    stats.state === "up" && lastHeartbeatByRegion.has(stats.region)
+      ? { ...stats, state: "unknown" }
+      : stats,
   );
 
-/** A monitor that was up has no data if all its regions are offline. */
-export function markOfflineMonitors(board: Live, offline: OfflineRegions): Live {
-  if (offline.size === 0) return board;
+/** Show "no data" instead of "up" if all of the monitor's regions are offline. */
+export function markOfflineMonitors(board: Live, lastHeartbeatByRegion: OfflineRegions): Live {
+  if (lastHeartbeatByRegion.size === 0) return board;
 
-  const lastSeen = board.regions.map((region) => offline.get(region));
+  const lastSeen = board.regions.map((region) => lastHeartbeatByRegion.get(region));
   const counts = { ...board.counts };
 
   const markMonitor = (item: BoardItem): BoardItem => {

@@ -28,7 +28,7 @@ import type { RegionSummary } from "./region-summary";
  */
 const MAX_REGION_NAMES = 6;
 const MIN_SIMILAR_FAILURES = 3;
-/** Summaries for these subjects never start with a name, so they are safe to capitalise. */
+/** The kinds of incident whose summary can be capitalised, because it never starts with a name. */
 const CAPITALISED_KINDS = ["agent", "region", "database"];
 
 export interface ActiveProblem {
@@ -39,7 +39,7 @@ export interface ActiveProblem {
   notes: string[];
   since?: string | null;
   /** The IDs of the affected monitors or other subjects. */
-  subjects?: string[];
+  subjectIds?: string[];
   /** The console path that the banner links to. */
   to: string;
 }
@@ -48,7 +48,7 @@ export interface ProblemSources {
   counts: BoardCounts;
   /** One incident per cause. */
   incidents: Incident[];
-  /** The unresolved incidents in groups, as far as they have loaded. */
+  /** The unresolved group members that have loaded so far. */
   members?: Incident[];
   agents: Agent[];
   channels: Channel[];
@@ -65,7 +65,7 @@ export function incidentProblem(incident: Incident, monitor?: BoardItem): Active
   const group = sharedCause(incident);
   const commonFields = {
     isOutage: incidentState(incident) === "down",
-    subjects: [subject.id],
+    subjectIds: [subject.id],
     since: incident.started_at,
     to: `/incidents/${incident.id}`,
   };
@@ -83,7 +83,7 @@ export function incidentProblem(incident: Incident, monitor?: BoardItem): Active
     };
   }
 
-  const failing = failingRegions(incident);
+  const failingRegionNames = failingRegions(incident);
 
   return {
     ...commonFields,
@@ -91,8 +91,8 @@ export function incidentProblem(incident: Incident, monitor?: BoardItem): Active
       ? summary.charAt(0).toUpperCase() + summary.slice(1)
       : summary,
     notes: [
-      ...(failing.length > 1 && failing.length <= MAX_REGION_NAMES
-        ? [`In ${failing.join(", ")}`]
+      ...(failingRegionNames.length > 1 && failingRegionNames.length <= MAX_REGION_NAMES
+        ? [`In ${failingRegionNames.join(", ")}`]
         : []),
       ...notificationState(incident, monitor?.held_until),
       ...(group ? [`Part of a larger incident: ${group.summary}`] : []),
@@ -112,10 +112,10 @@ function groupProblem(
     incident,
     ...members.filter((member) => member.group?.id === group.id && member.id !== incident.id),
   ];
-  const subjects = incidents.map(({ subject }) => subject.id);
+  const subjectIds = incidents.map(({ subject }) => subject.id);
   const count = group.unresolved_count ?? incidents.length;
   const isSuppressed =
-    subjects.length >= count && subjects.every((id) => monitors?.get(id)?.held_until);
+    subjectIds.length >= count && subjectIds.every((id) => monitors?.get(id)?.held_until);
 
   return {
     isOutage: incidents.some((member) => incidentState(member) === "down"),
@@ -128,7 +128,7 @@ function groupProblem(
       ...groupNotificationState(group, isSuppressed),
     ],
     since: earliestStart(incidents),
-    subjects,
+    subjectIds,
     to: causePath(incident),
   };
 }
@@ -160,29 +160,29 @@ function incidentProblems(incidents: Incident[], sources: ProblemSources): Activ
     incidents,
     (incident) => ungroupedHost(incident, sources),
     ({ cause }) => cause,
-  ).flatMap(([host, , similar]) => {
-    if (!host || similar.length < MIN_SIMILAR_FAILURES) {
-      return similar.map((incident) => incidentOrGroupProblem(incident, sources));
+  ).flatMap(([host, , similarIncidents]) => {
+    if (!host || similarIncidents.length < MIN_SIMILAR_FAILURES) {
+      return similarIncidents.map((incident) => incidentOrGroupProblem(incident, sources));
     }
 
-    const subjects = similar.map(({ subject }) => subject.id);
-    const isSuppressed = subjects.every((id) => sources.monitors?.get(id)?.held_until);
+    const subjectIds = similarIncidents.map(({ subject }) => subject.id);
+    const isSuppressed = subjectIds.every((id) => sources.monitors?.get(id)?.held_until);
 
     return {
-      isOutage: similar.some((incident) => incidentState(incident) === "down"),
+      isOutage: similarIncidents.some((incident) => incidentState(incident) === "down"),
       title: `Multiple monitors on ${host} are failing`,
       notes: [
-        abbreviateNames(similar.map(({ subject }) => subject.name)),
+        abbreviateNames(similarIncidents.map(({ subject }) => subject.name)),
         isSuppressed ? "Notifications suppressed" : "No alert sent yet",
       ],
-      since: earliestStart(similar),
-      subjects,
+      since: earliestStart(similarIncidents),
+      subjectIds,
       to: "/incidents?state=unresolved",
     };
   });
 }
 
-/** How many monitors with this verdict an incident's banner can account for. */
+/** Counts the monitors with this verdict that an incident's banner covers. */
 function countCoveredMonitors(
   incident: Incident,
   verdict: "down" | "degraded",
@@ -221,23 +221,23 @@ export function activeProblems(sources: ProblemSources): ActiveProblem[] {
       : [];
   };
 
-  const offline = agents.filter(
+  const offlineAgents = agents.filter(
     (agent) =>
       isOffline(agent) && !hasIncident("agent", agent.id) && !hasIncident("region", agent.region),
   );
-  const failing = channels.filter(
+  const failingChannels = channels.filter(
     (channel) => channel.enabled && channel.failing_since && !hasIncident("channel", channel.id),
   );
   const problems: ActiveProblem[] = [
     ...problemsWithoutIncident("down"),
-    ...failing.map(({ id, name, failing_since }) => ({
+    ...failingChannels.map(({ id, name, failing_since }) => ({
       isOutage: false,
       title: channelFailureTitle(name),
       notes: [DELIVERY_RETRY_NOTE],
       since: failing_since,
       to: `/notifications#${id}`,
     })),
-    ...offline.map(({ id, region, host_name, last_heartbeat_at }) => ({
+    ...offlineAgents.map(({ id, region, host_name, last_heartbeat_at }) => ({
       isOutage: false,
       title: `An agent in ${region} is offline`,
       notes: [`Host ${host_name}`],

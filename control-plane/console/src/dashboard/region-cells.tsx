@@ -146,10 +146,10 @@ export function CompactRegionList({ item, regions, slowRegions }: RegionCellsPro
   const severityRank = ({ regionStatus }: RegionCellProps): number =>
     ORDER.indexOf(displayState(regionStatus));
 
-  const unhealthy = cells
+  const unhealthyCells = cells
     .filter(({ regionStatus, isSlow }) => isSlow || displayState(regionStatus) !== "up")
     .sort((a, b) => severityRank(a) - severityRank(b));
-  if (unhealthy.length === 0) {
+  if (unhealthyCells.length === 0) {
     return (
       <span role="cell" class="regions">
         <span class="seat">{describeHealthyRegions(cells)}</span>
@@ -157,23 +157,23 @@ export function CompactRegionList({ item, regions, slowRegions }: RegionCellsPro
     );
   }
 
-  const visible = unhealthy.filter(
+  const visibleCells = unhealthyCells.filter(
     (_, index) =>
       index === 0 ||
-      unhealthy
+      unhealthyCells
         .slice(0, index + 1)
         .map(cellText)
         .join("").length <= MAX_BADGE_LINE_LENGTH,
   );
 
-  const hiddenCount = unhealthy.length - visible.length;
+  const hiddenCount = unhealthyCells.length - visibleCells.length;
   const upCount = cells.filter(
-    (cell) => !unhealthy.includes(cell) && !cell.regionStatus.awaiting_check,
+    (cell) => !unhealthyCells.includes(cell) && !cell.regionStatus.awaiting_check,
   ).length;
 
   return (
     <span role="cell" class="regions">
-      {visible.map((cell) => (
+      {visibleCells.map((cell) => (
         <RegionCell key={cell.name} {...cell} />
       ))}
       <small>
@@ -185,7 +185,7 @@ export function CompactRegionList({ item, regions, slowRegions }: RegionCellsPro
   );
 }
 
-/** More characters fit on a line without badges. */
+/** The number of characters that fit on one line of plain text, without badges. */
 const MAX_TEXT_LINE_LENGTH = 52;
 
 function describeHealthyRegions(cells: RegionCellProps[]): string {

@@ -85,8 +85,8 @@ function summariseRegion(
   { agents, differences, isComplete }: RegionSummaryInput,
 ): RegionSummary {
   const regionAgents = agents.filter((agent) => agent.region === name);
-  const offline = regionAgents.filter(isOffline);
-  const lastSeen = offline
+  const offlineAgents = regionAgents.filter(isOffline);
+  const lastSeen = offlineAgents
     .map((agent) => agent.last_heartbeat_at)
     .sort()
     .at(-1);
@@ -98,7 +98,7 @@ function summariseRegion(
 
   const slowdown = findDifference("slow");
   const upCountText = isComplete ? `${up.toLocaleString()} up` : "";
-  if (offline.length > 0 && offline.length === regionAgents.length) {
+  if (offlineAgents.length > 0 && offlineAgents.length === regionAgents.length) {
     return {
       name,
       state: down > 0 ? "down" : "degraded",
@@ -135,11 +135,11 @@ function summariseRegion(
       detail: upCountText,
     };
   }
-  if (offline.length > 0) {
+  if (offlineAgents.length > 0) {
     return {
       name,
       state: "degraded",
-      headline: `${plural(offline.length, "agent")} offline`,
+      headline: `${plural(offlineAgents.length, "agent")} offline`,
       detail: "",
       since: lastSeen,
     };

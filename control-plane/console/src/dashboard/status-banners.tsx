@@ -56,7 +56,7 @@ export function StatusBanners({
       .filter(({ isOutage }) => isOutage || monitors.length === 1);
     return (
       kind === "failing" &&
-      monitors.every(({ id }) => banners.some(({ subjects }) => subjects?.includes(id)))
+      monitors.every(({ id }) => banners.some(({ subjectIds }) => subjectIds?.includes(id)))
     );
   };
 
@@ -71,7 +71,7 @@ export function StatusBanners({
       {problems.length > 0 && (
         <ul class="open-incidents" aria-label="Active problems">
           {problems.slice(0, MAX_BANNERS).map((problem) => (
-            <ProblemBanner key={problem.subjects?.[0] ?? problem.to} {...problem} />
+            <ProblemBanner key={problem.subjectIds?.[0] ?? problem.to} {...problem} />
           ))}
           {(problems.length > MAX_BANNERS || incidents.data?.next_cursor) && (
             <li class="further">

@@ -5,7 +5,7 @@ import { askNow } from "../api/board";
 import { answer, api } from "../api/client";
 import { useRead } from "../api/load";
 import { defaultTeam } from "../api/me";
-import type { Came, CameOf, ImportResult } from "../api/types";
+import type { Came as ApplyResult, CameOf as AppliedResource, ImportResult } from "../api/types";
 import { go } from "../routes";
 import { assignTeam } from "../auth/teams";
 import { plural } from "../time";
@@ -17,10 +17,10 @@ import { did } from "../parts/undo";
 
 const MAX_ERRORS_SHOWN = 5;
 
-const formatErrors = ({ errors }: CameOf): string =>
+const formatErrors = ({ errors }: AppliedResource): string =>
   errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join("; ");
 
-function PlannedAction({ item }: { item: CameOf }): JSX.Element {
+function PlannedAction({ item }: { item: AppliedResource }): JSX.Element {
   if (item.action === "refused") return <span class="grow rule">{formatErrors(item)}</span>;
   if (item.action === "created") return <small class="grow">new</small>;
 
@@ -38,7 +38,7 @@ interface ImportPreviewProps {
 }
 
 export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Element {
-  const apply = (resources: ImportResult["resources"], dry_run: boolean): Promise<Came> =>
+  const apply = (resources: ImportResult["resources"], dry_run: boolean): Promise<ApplyResult> =>
     answer(
       api.POST("/apply", {
         body: {
@@ -51,7 +51,7 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
     );
 
   const { data: plan, error } = useRead(source, () => apply(result.resources, true));
-  const [selectionOverrides, setSelectionOverrides] = useState(new Map<CameOf, boolean>());
+  const [selectionOverrides, setSelectionOverrides] = useState(new Map<AppliedResource, boolean>());
   if (!plan) {
     return (
       <Nothing error={error} loaded={false}>
@@ -60,7 +60,7 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
     );
   }
 
-  const isSelected = (item: CameOf): boolean =>
+  const isSelected = (item: AppliedResource): boolean =>
     selectionOverrides.get(item) ?? item.action === "created";
 
   const selectedIndexes = new Set(plan.items.filter(isSelected).map(({ index }) => index));
@@ -70,10 +70,12 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
       result.resources.filter((_, index) => selectedIndexes.has(index)),
       false,
     );
-    const rejected = items.filter(({ action }) => action === "refused").slice(0, MAX_ERRORS_SHOWN);
+    const rejectedItems = items
+      .filter(({ action }) => action === "refused")
+      .slice(0, MAX_ERRORS_SHOWN);
     if (!applied) {
       throw new Error(
-        `Nothing was imported. ${rejected.map((item) => `${item.name}: ${formatErrors(item)}.`).join(" ")}`,
+        `Nothing was imported. ${rejectedItems.map((item) => `${item.name}: ${formatErrors(item)}.`).join(" ")}`,
       );
     }
 
@@ -82,7 +84,7 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
     go("/");
   };
 
-  const isPaused = ({ index }: CameOf): boolean =>
+  const isPaused = ({ index }: AppliedResource): boolean =>
     typeof index === "number" && result.resources[index]?.enabled === false;
 
   return (

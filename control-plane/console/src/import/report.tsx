@@ -1,5 +1,4 @@
-// The import report, grouped by cause, and the form fields for the values and permissions that it
-// asks for.
+// Shows the import report, grouped by cause, with fields for missing values and permissions.
 import type { JSX } from "preact";
 import type { ImportCause, ImportEffect } from "../api/types";
 import type { ImportDraft } from "./request";
@@ -89,17 +88,17 @@ interface PromptProps {
 }
 
 export function MissingValues({ report, draft, change }: PromptProps): JSX.Element | null {
-  const missing = new Map(
+  const missingValues = new Map(
     report
       .filter(({ effect }) => effect === "missing_value")
       .map(({ cause, entries }) => [cause, entries]),
   );
-  const names = [...new Set([...missing.keys(), ...draft.requestedValues.keys()])].sort();
+  const names = [...new Set([...missingValues.keys(), ...draft.requestedValues.keys()])].sort();
   if (names.length === 0) return null;
 
   return (
     <>
-      {missing.size > 0 && (
+      {missingValues.size > 0 && (
         <p class="hint caution" role="status">
           Some requests need these values. Enter the ones that you know, then click Preview.
         </p>
@@ -110,7 +109,7 @@ export function MissingValues({ report, draft, change }: PromptProps): JSX.Eleme
             key={name}
             label={name}
             name="values"
-            hint={abbreviateList(missing.get(name) ?? [])}
+            hint={abbreviateList(missingValues.get(name) ?? [])}
             value={draft.requestedValues.get(name) ?? ""}
             change={(value) =>
               change({ requestedValues: new Map(draft.requestedValues).set(name, value) })
@@ -123,12 +122,12 @@ export function MissingValues({ report, draft, change }: PromptProps): JSX.Eleme
 }
 
 export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Element | null {
-  const writes = report.filter(
+  const writeRequests = report.filter(
     ({ effect }) => effect === "blocked_write" || effect === "allowed_write",
   );
-  if (writes.length === 0 || draft.hasAllMethods) return null;
+  if (writeRequests.length === 0 || draft.hasAllMethods) return null;
 
-  const names = new Set(writes.map(({ cause }) => cause));
+  const names = new Set(writeRequests.map(({ cause }) => cause));
 
   const label = (write: ImportCause): string => {
     const dependents = write.entries.filter((entry) => !names.has(entry));
@@ -151,7 +150,7 @@ export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Eleme
         These requests may change data, so their monitors are paused. Select the ones that are safe
         to send on every check, then click Preview.
       </p>
-      {writes.map((write) => (
+      {writeRequests.map((write) => (
         <CheckboxField
           key={write.cause}
           label={label(write)}

@@ -36,13 +36,13 @@ const splitLines = (text: string): string[] =>
     .filter(Boolean);
 
 export function toRequestOptions(draft: ImportDraft): Partial<ImportRequest> {
-  const requested = [...draft.requestedValues].filter(([, value]) => value);
-  const added = draft.values
+  const requestedEntries = [...draft.requestedValues].filter(([, value]) => value);
+  const addedEntries = draft.values
     .filter(({ name, value }) => name || value)
     .map(({ name, value }) => [name.trim(), value] as const);
   const commonOptions = {
     prefix: draft.prefix.trim() || null,
-    values: Object.fromEntries([...requested, ...added]),
+    values: Object.fromEntries([...requestedEntries, ...addedEntries]),
     exclude: splitLines(draft.exclude),
   };
   if (draft.format === "postman") {

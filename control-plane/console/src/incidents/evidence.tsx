@@ -13,25 +13,28 @@ interface IncidentEvidenceProps {
 }
 
 export function IncidentEvidence({ id, isResolved }: IncidentEvidenceProps): JSX.Element | null {
-  const { failed, healthy } =
+  const { failed: failedCheck, healthy: healthyCheck } =
     useLoad("/incidents/{id}/evidence", { path: { id } }, isResolved ? 0 : 10).data ?? {};
-  if (!failed) return null;
+  if (!failedCheck) return null;
 
-  const scale = Math.max(total(failed.phases), healthy ? total(healthy.phases) : 0);
+  const longestMs = Math.max(
+    total(failedCheck.phases),
+    healthyCheck ? total(healthyCheck.phases) : 0,
+  );
 
   return (
     <Card title="Response" class="evidence" aside={<PhaseLegend />}>
       <div class="two">
         <CheckPanel
-          title={`${failed.outcome === "fail" ? "Failed" : "Degraded"} in ${failed.region}`}
-          check={failed}
-          scale={scale}
+          title={`${failedCheck.outcome === "fail" ? "Failed" : "Degraded"} in ${failedCheck.region}`}
+          check={failedCheck}
+          scale={longestMs}
         />
-        {healthy ? (
+        {healthyCheck ? (
           <CheckPanel
-            title={`${healthy.due_at < failed.due_at ? "Earlier successful check" : "Successful check"} in ${healthy.region}`}
-            check={healthy}
-            scale={scale}
+            title={`${healthyCheck.due_at < failedCheck.due_at ? "Earlier successful check" : "Successful check"} in ${healthyCheck.region}`}
+            check={healthyCheck}
+            scale={longestMs}
           />
         ) : (
           <p class="hint">No successful check is available for comparison.</p>

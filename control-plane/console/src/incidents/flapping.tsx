@@ -19,8 +19,8 @@ interface FlappingNoticeProps {
 }
 
 export function FlappingNotice({ incident, flapping, reload }: FlappingNoticeProps): JSX.Element {
-  const { changes, within, settle, resolves_at } = flapping;
-  const settleMs = milliseconds(settle);
+  const { changes, within: flapWindow, settle: settlePeriod, resolves_at } = flapping;
+  const settleMs = milliseconds(settlePeriod);
   const remainingMs = Date.parse(resolves_at ?? "") - now();
 
   return (
@@ -33,8 +33,9 @@ export function FlappingNotice({ incident, flapping, reload }: FlappingNoticePro
             : "This monitor is flapping and is currently failing"}
         </h2>
         <p>
-          {changes > 0 && `The status changed at least ${changes} times in ${duration(within)}. `}
-          The incident stays open until the monitor has been up for {duration(settle)}.
+          {changes > 0 &&
+            `The status changed at least ${changes} times in ${duration(flapWindow)}. `}
+          The incident stays open until the monitor has been up for {duration(settlePeriod)}.
         </p>
         {resolves_at && (
           <progress

@@ -26,7 +26,7 @@ interface IncidentActionProps {
   isGroup?: boolean;
   /** Describes the incidents that a group action affects. Undefined while loading. */
   scopeDescription?: string | undefined;
-  /** The team used to check the user's permission for the actions. */
+  /** The team that owns the incident. It determines who may acknowledge or silence the incident. */
   team?: Team;
   reload: () => void;
 }
@@ -50,15 +50,15 @@ const ActionCard = ({ icon: Icon, title, isActive, children }: ActionCardProps):
 const groupScope = (): string =>
   isTeamEditor(me.value) ? "your teams' incidents in this group" : "the whole group";
 
-/** Lists the monitors and channels that an action on a group's primary incident covers. */
+/** Lists the monitors and channels that acknowledging or silencing a group affects. */
 function describeActionScope(
   { unacknowledged, acknowledged, subjects = [], alerted_channels = [] }: IncidentFollowUps,
   maxNames?: number,
 ): string {
   const count = unacknowledged + acknowledged;
-  const channels =
+  const channelsText =
     alerted_channels.length > 0 ? ` Alerted channels: ${alerted_channels.join(", ")}.` : "";
-  return `Applies to ${plural(count, "open incident")}: ${abbreviateNames(subjects, count, maxNames)}.${channels}`;
+  return `Applies to ${plural(count, "open incident")}: ${abbreviateNames(subjects, count, maxNames)}.${channelsText}`;
 }
 
 /**

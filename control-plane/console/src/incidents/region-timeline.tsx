@@ -78,7 +78,7 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
   );
   const positions = visibleMilestones.map((milestone) => toPercent(milestone.at));
 
-  // An error that all failing regions share is already in the headline.
+  // If every failing region has the same error, omit the error: the headline already shows it.
   const errors = lanes.regions.flatMap(({ spans }) =>
     spans
       .filter((segment) => segment.state === "down")

@@ -36,8 +36,8 @@ export const IncidentRows = ({ incidents, isCollapsed }: IncidentRowsProps): JSX
     {incidents.map((incident) => {
       const group = isCollapsed && sharedCause(incident);
 
-      // A resolved member can match a filter while its group is still open. It then only represents
-      // itself.
+      // A filter can match a resolved incident whose group is still open. Show that incident as a
+      // single row rather than as the group.
       const representsGroup = group && (group.state === "resolved" || !incident.resolved_at);
 
       return representsGroup ? (

@@ -99,12 +99,12 @@ export const failingRegions = ({ regions }: Pick<Incident, "regions">): string[]
 function describeMissingAlert(incident: Incident): string {
   if (incident.resolved_at) return "No alert sent";
 
-  const failing = failingRegions(incident).length;
+  const failingCount = failingRegions(incident).length;
   const isBelowQuorum =
-    incident.scope === "local" && failing > 0 && failing < incident.regions.length;
+    incident.scope === "local" && failingCount > 0 && failingCount < incident.regions.length;
 
   return isBelowQuorum
-    ? `No alert sent: only ${failing} of ${incident.regions.length} regions ${failing === 1 ? "is" : "are"} failing`
+    ? `No alert sent: only ${failingCount} of ${incident.regions.length} regions ${failingCount === 1 ? "is" : "are"} failing`
     : "No alert sent yet";
 }
 
@@ -164,8 +164,7 @@ export const acknowledgerName = ({ acknowledged_by: user }: Incident): string =>
   user?.name ?? user?.email ?? "a deleted user";
 
 /**
- * Removes `clause` if it is the whole text, or its first or last clause. Any other wording stays
- * intact.
+ * Removes `clause` from the start or end of `text`. Returns `text` unchanged if neither matches.
  */
 function withoutClause(text: string, clause: string): string {
   for (const separator of [": ", "; "]) {

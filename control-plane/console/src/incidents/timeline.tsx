@@ -38,7 +38,7 @@ export function IncidentTimeline({ decisions }: { decisions: ExplainedDecision[]
     <Card title="Timeline" aside={<small>{describeQuorum(votes[0])}</small>}>
       <ol class="decisions">
         {decisions.map((decision, index) => {
-          const previous = decisions[index - 1];
+          const previousDecision = decisions[index - 1];
           const previousVote = votes[votes.indexOf(decision) - 1];
           const quorumNotes =
             previousVote && describeQuorum(previousVote) !== describeQuorum(decision)
@@ -49,7 +49,7 @@ export function IncidentTimeline({ decisions }: { decisions: ExplainedDecision[]
             <li key={decision.number} class={decisionClass(decision)}>
               <time dateTime={decision.at} title={fullWithSeconds(decision.at)}>
                 {clock(decision.at)}
-                {previous && date(previous.at) !== date(decision.at) && (
+                {previousDecision && date(previousDecision.at) !== date(decision.at) && (
                   <small>{date(decision.at)}</small>
                 )}
               </time>

@@ -82,10 +82,10 @@ export function applyConnectionString(spec: MonitorDraft): {
     security: isSecure && (kind === "redis" ? "tls" : "starttls"),
   };
 
-  let updated = withValue(kind === spec.kind ? spec : withKind(spec, kind), "target", url.host);
+  let updatedSpec = withValue(kind === spec.kind ? spec : withKind(spec, kind), "target", url.host);
   for (const [name, value] of Object.entries(login)) {
-    if (value) updated = withValue(updated, `login.${name}`, value);
+    if (value) updatedSpec = withValue(updatedSpec, `login.${name}`, value);
   }
 
-  return { spec: requestsTls ? withValue(updated, "tls.verify", undefined) : updated };
+  return { spec: requestsTls ? withValue(updatedSpec, "tls.verify", undefined) : updatedSpec };
 }

@@ -102,14 +102,14 @@ const looksLikeJson = (body: unknown): boolean =>
 
 /** Sets the body, and adds or removes the JSON `Content-Type` to match. Keeps a custom type. */
 export function withBody(spec: FormValues, body: unknown): FormValues {
-  const updated = withValue(spec, "http.body", body);
-  if (looksLikeJson(body) === looksLikeJson(valueAt(spec, "http.body"))) return updated;
+  const updatedSpec = withValue(spec, "http.body", body);
+  if (looksLikeJson(body) === looksLikeJson(valueAt(spec, "http.body"))) return updatedSpec;
 
   const [name, contentType] = Object.entries(valueAt(spec, "http.headers") ?? {}).find(
     ([name]) => name.toLowerCase() === "content-type",
   ) ?? ["Content-Type", JSON_CONTENT_TYPE];
 
   return contentType === JSON_CONTENT_TYPE
-    ? withValue(updated, `http.headers.${name}`, looksLikeJson(body) ? contentType : undefined)
-    : updated;
+    ? withValue(updatedSpec, `http.headers.${name}`, looksLikeJson(body) ? contentType : undefined)
+    : updatedSpec;
 }

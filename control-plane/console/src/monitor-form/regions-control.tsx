@@ -21,13 +21,13 @@ function useRegions({ regions }: MonitorDraft): {
     (name) => !regionDetails.some((region) => region.name === name && region.private),
   );
   const selected = !regions || regions.includes("*") ? publicRegions : [regions].flat();
-  const usable = regionNames.filter(
+  const usableRegions = regionNames.filter(
     (name) =>
       publicRegions.includes(name) ||
       mayUse(regionDetails.find((region) => region.name === name)?.team),
   );
 
-  return { available: [...new Set([...usable, ...selected])], publicRegions, selected };
+  return { available: [...new Set([...usableRegions, ...selected])], publicRegions, selected };
 }
 
 export function RegionsControl(props: ControlProps): JSX.Element | null {

@@ -104,7 +104,7 @@ function TextBody({
   body,
   ...draftProps
 }: MonitorDraftProps & { body: string; step?: string | null }): JSX.Element {
-  const [selected, setSelected] = useState("");
+  const [selectedText, setSelected] = useState("");
   return (
     <>
       <textarea
@@ -116,8 +116,8 @@ function TextBody({
           setSelected(value.slice(selectionStart, selectionEnd))
         }
       />
-      {selected.trim() ? (
-        <ValueList values={textValues(selected)} {...draftProps} />
+      {selectedText.trim() ? (
+        <ValueList values={textValues(selectedText)} {...draftProps} />
       ) : (
         <p class="hint">Select text to add an assertion.</p>
       )}

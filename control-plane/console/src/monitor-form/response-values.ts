@@ -99,8 +99,8 @@ export const headerValues = (headers: AnswerHeader[]): ResponseValue[] =>
   );
 
 /** Uses only the first selected line, because a textarea normalises line endings. */
-export function textValues(selected: string): ResponseValue[] {
-  const text = JSON.stringify(selected.trim().split("\n")[0]);
+export function textValues(selectedText: string): ResponseValue[] {
+  const text = JSON.stringify(selectedText.trim().split("\n")[0]);
   return [
     {
       ...responseValue("contains", "response.body", text, `response.body.contains(${text})`),

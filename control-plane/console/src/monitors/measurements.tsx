@@ -32,10 +32,13 @@ export function MeasurementsCard({ id, names, interval }: MeasurementsCardProps)
   const [range, setRange] = useState<Range>("1h");
   const rangeMs = RANGE_HOURS[range] * HOUR_MS;
   const from = useMemo(() => Math.floor((now() - rangeMs) / 60_000) * 60_000, [rangeMs]);
-  const points = Math.max(1, Math.min(MAX_POINTS, Math.floor(rangeMs / milliseconds(interval))));
+  const pointCount = Math.max(
+    1,
+    Math.min(MAX_POINTS, Math.floor(rangeMs / milliseconds(interval))),
+  );
   const { data, error } = useLoad(
     "/monitors/{id}/measurements",
-    { path: { id }, query: { points, from: String(from) } },
+    { path: { id }, query: { points: pointCount, from: String(from) } },
     30,
   );
   const tabs = (Object.keys(RANGE_HOURS) as Range[]).map((preset) => [preset, preset] as const);
@@ -78,8 +81,8 @@ interface MeasurementChartProps {
 
 function MeasurementChart({ name, regions }: MeasurementChartProps): JSX.Element {
   const allValues = regions.flatMap((region) => region.values).filter((value) => value !== null);
-  const low = Math.min(...allValues);
-  const high = Math.max(...allValues);
+  const minValue = Math.min(...allValues);
+  const maxValue = Math.max(...allValues);
   const latestValue =
     regions
       .flatMap((region) => region.values.map((value, index) => ({ value, place: index })))
@@ -89,7 +92,8 @@ function MeasurementChart({ name, regions }: MeasurementChartProps): JSX.Element
   const toY = (value: number): number =>
     CHART_HEIGHT -
     CHART_MARGIN -
-    (high > low ? (value - low) / (high - low) : 0.5) * (CHART_HEIGHT - 2 * CHART_MARGIN);
+    (maxValue > minValue ? (value - minValue) / (maxValue - minValue) : 0.5) *
+      (CHART_HEIGHT - 2 * CHART_MARGIN);
 
   const linePath = ({ values }: MeasurementSeries): string =>
     values
@@ -101,7 +105,7 @@ function MeasurementChart({ name, regions }: MeasurementChartProps): JSX.Element
       })
       .join("");
 
-  const rangeText = latestValue === null ? "no data" : formatRange(low, high);
+  const rangeText = latestValue === null ? "no data" : formatRange(minValue, maxValue);
 
   return (
     <div class="lane">

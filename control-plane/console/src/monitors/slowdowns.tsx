@@ -23,10 +23,10 @@ const endTime = ({ ended_at }: Slowdown): number => (ended_at ? Date.parse(ended
 /** Returns text such as `since 11:37:02, for 50s`. */
 export function formatSlowdownPeriod(slowdown: Slowdown): string {
   const { started_at, ended_at } = slowdown;
-  const times = ended_at
+  const periodText = ended_at
     ? `from ${stamp(started_at, now())} to ${stamp(ended_at, now())}`
     : `since ${stamp(started_at, now())}`;
-  return `${times}, for ${span(endTime(slowdown) - Date.parse(started_at))}${END_REASON_LABELS[slowdown.ending ?? ""] ?? ""}`;
+  return `${periodText}, for ${span(endTime(slowdown) - Date.parse(started_at))}${END_REASON_LABELS[slowdown.ending ?? ""] ?? ""}`;
 }
 
 interface SlowdownListProps {

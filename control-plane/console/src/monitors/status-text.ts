@@ -12,9 +12,11 @@ const MAX_REGION_NAMES = 3;
 function describeDuration(regions: RegionState[], now: number): string {
   const startTimes = regions.flatMap(({ since }) => (since ? Date.parse(since) : []));
   if (startTimes.length < regions.length) return "";
-  const shortest = span(now - Math.max(...startTimes));
-  const longest = span(now - Math.min(...startTimes));
-  return shortest === longest ? `, for ${shortest}` : `, for ${shortest} to ${longest}`;
+  const shortestDuration = span(now - Math.max(...startTimes));
+  const longestDuration = span(now - Math.min(...startTimes));
+  return shortestDuration === longestDuration
+    ? `, for ${shortestDuration}`
+    : `, for ${shortestDuration} to ${longestDuration}`;
 }
 
 const formatRegionList = (regions: RegionState[], total: number): string =>
@@ -33,24 +35,28 @@ export function describeRegionStates(
       regions.filter((region) => region.state === state),
       (region) => reasonLabel(region.reason),
     );
-    return [...byReason].map(([reason, affected]) => {
-      return `${prefix} ${formatRegionList(affected, regions.length)}${reason && `: ${reason}`}${describeDuration(affected, now)}.`;
+    return [...byReason].map(([reason, affectedRegions]) => {
+      return `${prefix} ${formatRegionList(affectedRegions, regions.length)}${reason && `: ${reason}`}${describeDuration(affectedRegions, now)}.`;
     });
   });
 
-  const failing = regions.filter((region) => region.failing_unconfirmed);
-  const awaiting = regions.filter((region) => region.awaiting_check);
-  if (failing.length > 0) {
-    sentences.push(`Failing in ${formatRegionList(failing, regions.length)}, not yet confirmed.`);
-  }
-  if (awaiting.length > 0) {
+  const failingRegions = regions.filter((region) => region.failing_unconfirmed);
+  const awaitingRegions = regions.filter((region) => region.awaiting_check);
+  if (failingRegions.length > 0) {
     sentences.push(
-      `Not checked from ${formatRegionList(awaiting, regions.length)} since the failure started.`,
+      `Failing in ${formatRegionList(failingRegions, regions.length)}, not yet confirmed.`,
+    );
+  }
+  if (awaitingRegions.length > 0) {
+    sentences.push(
+      `Not checked from ${formatRegionList(awaitingRegions, regions.length)} since the failure started.`,
     );
   }
 
   const upCount =
-    regions.filter((region) => region.state === "up").length - failing.length - awaiting.length;
+    regions.filter((region) => region.state === "up").length -
+    failingRegions.length -
+    awaitingRegions.length;
   if (sentences.length === 0) {
     return [`Checked every ${interval} from ${plural(upCount, "region")}.`];
   }

@@ -130,7 +130,7 @@ interface ChannelFormProps {
 }
 
 export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps): JSX.Element {
-  const [original, setOriginal] = useState(channel);
+  const [originalChannel, setOriginal] = useState(channel);
 
   // The setup guide defaults to a webhook, because SMTP may not be configured yet.
   const [kind, setKind] = useState<ChannelKind>(
@@ -156,8 +156,8 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
     ]);
 
   if (
-    channel?.revision !== original?.revision &&
-    serialiseEditableFields(channel) === serialiseEditableFields(original)
+    channel?.revision !== originalChannel?.revision &&
+    serialiseEditableFields(channel) === serialiseEditableFields(originalChannel)
   ) {
     setOriginal(channel);
   }
@@ -171,9 +171,13 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
       fallback: fallbackRequest(kind, fallback),
       ...options,
     };
-    if (!original) return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
+    if (!originalChannel)
+      return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
 
-    await api.PATCH("/channels/{id}", { ...byId(original.id, original.revision), body });
+    await api.PATCH("/channels/{id}", {
+      ...byId(originalChannel.id, originalChannel.revision),
+      body,
+    });
     close();
   };
 

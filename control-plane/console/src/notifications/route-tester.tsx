@@ -82,7 +82,7 @@ function RouteTestForm({ routes }: { routes?: Route[] }): JSX.Element {
   const change = (changes: RouteTest): void =>
     setDraft((previous) => ({ ...previous, ...changes }));
 
-  // Used to hide an outdated result when the form or the routes change.
+  // Identifies the test's inputs, so that the result is hidden when the form or the routes change.
   const requestKey = JSON.stringify([draft, routes]);
 
   const handleSubmit = async (): Promise<void> => {

@@ -93,10 +93,12 @@ function FirstMonitorStatus({ id }: { id: string }): JSX.Element {
   );
 
   const checkNow = async (): Promise<void> => {
-    const { items, missing } = await answer(api.POST("/monitors/{id}/check", byId(id)));
+    const { items, missing: missingRegions } = await answer(
+      api.POST("/monitors/{id}/check", byId(id)),
+    );
     askNow();
     if (items.length === 0) {
-      throw new Error(`Not checked: ${missing[0]?.why ?? "no regions are available"}.`);
+      throw new Error(`Not checked: ${missingRegions[0]?.why ?? "no regions are available"}.`);
     }
   };
 

@@ -65,16 +65,20 @@ export function RegionPage({ name }: { name: string }): JSX.Element {
 }
 
 function RegionDifferences({ region }: { region: string }): JSX.Element {
-  const loaded = useDifferences({ region });
+  const differencesQuery = useDifferences({ region });
   const regionIndex = live.value?.regions.indexOf(region) ?? -1;
   const statuses = [...(live.value?.items.values() ?? [])].flatMap(
     (item) => (item.enabled && item.seats[regionIndex]) || [],
   );
   const unknownCount = statuses.filter((regionStatus) => regionStatus.state === "unknown").length;
 
-  // An empty list of differences only means healthy if the region is reporting data.
+  // Only show the region as healthy if it reports data, because a silent region has no differences
+  // either.
   const hasNoProblems =
-    statuses.length > 0 && unknownCount === 0 && !loaded.error && loaded.data?.items.length === 0;
+    statuses.length > 0 &&
+    unknownCount === 0 &&
+    !differencesQuery.error &&
+    differencesQuery.data?.items.length === 0;
 
   return (
     <>
@@ -91,7 +95,7 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
           <p>No problems specific to this region.</p>
         </div>
       )}
-      <DifferenceList loaded={loaded} isDetailed />
+      <DifferenceList loaded={differencesQuery} isDetailed />
     </>
   );
 }

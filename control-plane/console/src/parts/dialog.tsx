@@ -27,9 +27,9 @@ export function Dialog({ title, close, wide, alert, children }: DialogProps): JS
   }, []);
 
   return (
-    // Key presses don't propagate, which disables page shortcuts while the dialog is open. Esc is
-    // handled in `onCancel` because the `close` event is asynchronous. For the same reason,
-    // `onClose` ignores unmounted dialogs, which could otherwise close the next dialog.
+    // Stopping key events disables page shortcuts while the dialog is open. The `close` event fires
+    // asynchronously, so Esc is handled in `onCancel` instead. `onClose` ignores a late event from
+    // an unmounted dialog, which would close the next dialog.
     <dialog
       ref={dialog}
       class={wide ? "dialog broad" : "dialog"}

@@ -16,23 +16,23 @@ export const ChunkLoadError = (): JSX.Element => (
 export function lazy<Props extends object>(
   load: () => Promise<ComponentType<Props>>,
 ): (props: Props) => JSX.Element | null {
-  const loaded = signal<ComponentType<Props> | null>(null);
-  const failed = signal(false);
+  const loadedComponent = signal<ComponentType<Props> | null>(null);
+  const hasFailed = signal(false);
 
   return function Lazy(props) {
     useEffect(() => {
       load().then(
         (component) => {
-          loaded.value = component;
+          loadedComponent.value = component;
         },
         () => {
-          failed.value = true;
+          hasFailed.value = true;
         },
       );
     }, []);
 
-    const Component = loaded.value;
+    const Component = loadedComponent.value;
     if (Component) return <Component {...props} />;
-    return failed.value ? <ChunkLoadError /> : null;
+    return hasFailed.value ? <ChunkLoadError /> : null;
   };
 }

@@ -43,7 +43,7 @@ const validateName = (name: string): string | undefined =>
 
 interface NamePickerProps extends FieldProps {
   resourceType: string;
-  /** Undefined while loading, during which any name is accepted. */
+  /** Undefined while the list loads. Any name is accepted until then. */
   options: PickerOption[] | undefined;
   allowCustom?: boolean;
 }
@@ -84,10 +84,10 @@ export function MonitorPicker({
   ownTeamsOnly?: boolean;
   exclude?: string[];
 }): JSX.Element {
-  const available = allMonitors.value.filter(
+  const availableMonitors = allMonitors.value.filter(
     ({ name, labels }) => !ownTeamsOnly || mayUse(labels.team) || props.value.includes(name),
   );
-  const options = available
+  const options = availableMonitors
     .filter(({ name }) => !exclude.includes(name))
     .map(({ name, title, target }) => ({ value: name, note: title ?? target }));
 

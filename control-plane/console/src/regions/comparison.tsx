@@ -47,12 +47,12 @@ export function RegionComparison<M extends Metric>({
     text: useDebouncedValue(text.trim()) || undefined,
   });
 
-  const offline = useOfflineRegions(useAgents());
+  const offlineRegions = useOfflineRegions(useAgents());
 
   const monitors =
     data?.items.map((monitor) => ({
       ...monitor,
-      regions: markOfflineStats(monitor.regions, offline),
+      regions: markOfflineStats(monitor.regions, offlineRegions),
     })) ?? [];
   const board = live.value;
   const labels = useMemo(() => {

@@ -78,17 +78,17 @@ function gradeAgainstBaseline({
 }: RegionFigures): GradedValue {
   if (typeof worstRatio !== "number") return { grade: "none", text: "no baseline yet" };
 
-  const ongoing = findOngoingSlowdown(slowdowns);
+  const ongoingSlowdown = findOngoingSlowdown(slowdowns);
 
   // The API reports the ratio for the worst slowdown, but the ongoing slowdown matters more.
   const ratio =
-    ongoing && band && ongoing !== greatest(slowdowns, excessLatency)
-      ? 1 + excessLatency(ongoing) / band.usual
+    ongoingSlowdown && band && ongoingSlowdown !== greatest(slowdowns, excessLatency)
+      ? 1 + excessLatency(ongoingSlowdown) / band.usual
       : worstRatio;
   const text = `${ratio.toFixed(ratio < 10 ? 1 : 0)}×`;
-  if (!ongoing && slowdowns.length > 0) return { grade: "past", text };
+  if (!ongoingSlowdown && slowdowns.length > 0) return { grade: "past", text };
 
-  const isSlow = ongoing !== undefined || (p50 ?? 0) > (band?.limit ?? Infinity);
+  const isSlow = ongoingSlowdown !== undefined || (p50 ?? 0) > (band?.limit ?? Infinity);
   if (!isSlow) return { grade: "usual", text };
   return { grade: ratio >= SEVERE_BASELINE_RATIO ? "severe" : "notable", text };
 }
@@ -152,7 +152,7 @@ export const mostAnomalousRegion = (allRegions: RegionFigures[]): RegionFigures 
     return stats.failed / stats.checks;
   });
 
-/** Whether at least half of the regions share a different value. */
+/** Whether `value` is an outlier: at least half of the regions agree on another value. */
 export function differsFromMajority(
   value: string | null | undefined,
   values: (string | null | undefined)[],

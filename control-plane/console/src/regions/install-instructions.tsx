@@ -18,10 +18,10 @@ type InstallMethod = (typeof INSTALL_METHODS)[number][0];
 function installCommands(method: InstallMethod, token: string, region: string): string {
   const enrolCommand = `hyperverge-agent enroll ${token} --config /etc/hyperverge/agent.toml`;
   if (method === "kubernetes") {
-    const secret = `hyperverge-${region}`;
+    const secretName = `hyperverge-${region}`;
     return [
-      `kubectl --namespace hyperverge create secret generic ${secret} --from-literal=token=${token}`,
-      `helm upgrade hyperverge deploy/helm/hyperverge --namespace hyperverge --reuse-values --set agents.${region}.tokenSecret=${secret}`,
+      `kubectl --namespace hyperverge create secret generic ${secretName} --from-literal=token=${token}`,
+      `helm upgrade hyperverge deploy/helm/hyperverge --namespace hyperverge --reuse-values --set agents.${region}.tokenSecret=${secretName}`,
     ].join("\n");
   }
   if (method === "container") {

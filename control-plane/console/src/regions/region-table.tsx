@@ -25,7 +25,7 @@ interface RegionTableProps {
 export function RegionTable({ stats: regionStats, series }: RegionTableProps): JSX.Element {
   const addresses = regionStats.map((stats) => stats.address);
   const certificates = regionStats.map(certificateKey);
-  const offline = useOfflineRegions(useAgents());
+  const offlineRegions = useOfflineRegions(useAgents());
   const hasCertificates = certificates.some(Boolean);
 
   return (
@@ -48,7 +48,7 @@ export function RegionTable({ stats: regionStats, series }: RegionTableProps): J
           </tr>
         </thead>
         <tbody>
-          {markOfflineStats(regionStats, offline).map((stats) => (
+          {markOfflineStats(regionStats, offlineRegions).map((stats) => (
             <tr key={stats.region}>
               <th scope="row">
                 <a href={regionHref(stats.region)}>{stats.region}</a>

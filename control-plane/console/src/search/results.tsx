@@ -40,13 +40,13 @@ const MAX_UNHEALTHY_MONITORS = 6;
 const LISTBOX_ID = "find-results";
 
 function defaultResults(monitors: IndexedEntry[]): RankedResults {
-  const unhealthy = ORDER.filter((state) => state !== "up" && state !== "paused").flatMap((state) =>
-    monitors.filter(({ entry }) => entry.state === state),
+  const unhealthyMonitors = ORDER.filter((state) => state !== "up" && state !== "paused").flatMap(
+    (state) => monitors.filter(({ entry }) => entry.state === state),
   );
   return {
     results: [
       ...MAIN_PAGES,
-      ...unhealthy.slice(0, MAX_UNHEALTHY_MONITORS).map(({ entry }) => entry),
+      ...unhealthyMonitors.slice(0, MAX_UNHEALTHY_MONITORS).map(({ entry }) => entry),
     ],
     hiddenCount: 0,
     isExact: true,
@@ -61,7 +61,7 @@ function currentMonitorForm(): MonitorForm | undefined {
   const kind =
     kindValues.find((value) => value === (monitor?.kind ?? query.value.get("kind"))) ?? "http";
 
-  // Keep the query, so that the form keeps what has been typed into it.
+  // Preserve the URL's query string, because changing it would reset the form.
   if (id === "new") return { ...newMonitorForm(kind), path: path.value + location.search };
   if (!mayEdit(monitor?.labels.team)) return undefined;
 

@@ -1,5 +1,5 @@
-// Individual settings, with the names that users know from other tools. Each entry links to its
-// form field.
+// Search entries that link to individual form fields. Their keywords include the names that other
+// tools use.
 import { type Kind, type Role, kindValues } from "../api/types";
 import { SECTIONS } from "../monitor-form/fields";
 import { visibleFields } from "../monitor-form/field";
@@ -262,8 +262,8 @@ export const newMonitorForm = (kind: Kind): MonitorForm => ({
 });
 
 /**
- * Links to the current monitor if its check type has the setting, and otherwise to a new monitor of
- * a type that does.
+ * Links each setting to the current monitor's form. If that check type lacks the setting, links to
+ * the form for a new monitor instead.
  */
 function monitorSettingEntries(currentForm: MonitorForm | undefined): SearchEntry[] {
   const forms = [...(currentForm ? [currentForm] : []), ...kindValues.map(newMonitorForm)];

@@ -49,9 +49,7 @@ export const toCreateRequest = ({
   ...(isManaged ? { source } : { value }),
 });
 
-/**
- * An empty value is omitted, so the secret keeps its current value even if its source is removed.
- */
+/** An empty value is omitted from the request, which leaves the stored value unchanged. */
 export const toUpdateRequest = ({
   hosts,
   isManaged,

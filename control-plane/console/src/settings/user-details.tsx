@@ -132,7 +132,7 @@ export function UserDetails({ me, user, reload }: UserDetailsProps): JSX.Element
 
 function UserAccessList({ user }: { user: Member }): JSX.Element {
   const { data, error, reload } = useLoad("/people/{id}/access", { path: { id: user.id } });
-  const acknowledged =
+  const acknowledgedIncidents =
     useRead("acknowledged", () => all("/incidents", { state: "acknowledged" })).data?.filter(
       ({ acknowledged_by }) => acknowledged_by?.id === user.id,
     ) ?? [];
@@ -179,7 +179,7 @@ function UserAccessList({ user }: { user: Member }): JSX.Element {
           </li>
         ))}
       </ul>
-      {acknowledged.map(({ id, subject }) => (
+      {acknowledgedIncidents.map(({ id, subject }) => (
         <p key={id} class="hint caution">
           <span>
             This user acknowledged{" "}

@@ -11,10 +11,10 @@ interface BudgetCurveProps {
 export function BudgetCurve({
   state: { curve, from, to, at, budget },
 }: BudgetCurveProps): JSX.Element {
-  const lowest = Math.min(0, ...curve.map((remaining) => remaining ?? 0));
+  const lowestBudget = Math.min(0, ...curve.map((remaining) => remaining ?? 0));
 
   const toY = (remaining: number): number =>
-    Math.round((VIEWBOX_SIZE * (1 - remaining)) / (1 - lowest));
+    Math.round((VIEWBOX_SIZE * (1 - remaining)) / (1 - lowestBudget));
 
   // For a calendar month, the curve only covers the time that has elapsed.
   const width =

@@ -27,7 +27,8 @@ export function budgetBadge({ state, target }: Objective): [State, string] {
 }
 
 /**
- * Below this data coverage, the text mentions the measured time, because gaps shrink the budget.
+ * If data covers less than this fraction of the window, the description states the measured time,
+ * because gaps shrink the budget.
  */
 const FULL_COVERAGE_THRESHOLD = 0.99;
 

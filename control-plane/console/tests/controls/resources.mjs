@@ -1,16 +1,16 @@
 // API coverage exceptions for channels, regions and other resources. See coverage.test.mjs.
-const COVERED_BY_LIST = { reason: "The list has the same fields." };
-const COVERED_BY_PATCH = { reason: "The forms use PATCH." };
+const SAME_FIELDS_AS_LIST_ENDPOINT = { reason: "The list has the same fields." };
+const CONSOLE_USES_PATCH = { reason: "The forms use PATCH." };
 
 export default {
-  "GET /agents/{id}": COVERED_BY_LIST,
-  "GET /api-tokens/{id}": COVERED_BY_LIST,
-  "GET /channels/{id}": COVERED_BY_LIST,
-  "GET /enrollment-tokens/{id}": COVERED_BY_LIST,
-  "GET /people/{id}": COVERED_BY_LIST,
-  "GET /regions/{id}": COVERED_BY_LIST,
-  "GET /routes/{id}": COVERED_BY_LIST,
-  "GET /secrets/{id}": COVERED_BY_LIST,
+  "GET /agents/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /api-tokens/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /channels/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /enrollment-tokens/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /people/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /regions/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /routes/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /secrets/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
   "GET /auth/oidc/begin": { reason: "The sign-in page links to it." },
   "GET /auth/oidc/callback": { reason: "The provider sends the browser there." },
   "GET /groups": {
@@ -27,9 +27,9 @@ export default {
   "GET /overview": { reason: "The board has the same states in fewer bytes." },
   "DELETE /dead-letters/{id}": { reason: "Discard does the same with POST." },
   "PATCH /routes/{id}": { reason: "The form sends the whole route with PUT." },
-  "PUT /channels/{id}": COVERED_BY_PATCH,
-  "PUT /regions/{id}": COVERED_BY_PATCH,
-  "PUT /secrets/{id}": COVERED_BY_PATCH,
+  "PUT /channels/{id}": CONSOLE_USES_PATCH,
+  "PUT /regions/{id}": CONSOLE_USES_PATCH,
+  "PUT /secrets/{id}": CONSOLE_USES_PATCH,
   "POST /tests": { reason: "It is a gate for deployments. People use Check now." },
 
   ChannelConfig: { reason: "A test compares the table of each kind with it." },

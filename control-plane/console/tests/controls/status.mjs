@@ -1,6 +1,6 @@
 // API coverage exceptions for status pages, maintenance and silences. See coverage.test.mjs.
-const COVERED_BY_LIST = { reason: "The list has the same fields." };
-const COVERED_BY_PATCH = { reason: "The forms use PATCH." };
+const SAME_FIELDS_AS_LIST_ENDPOINT = { reason: "The list has the same fields." };
+const CONSOLE_USES_PATCH = { reason: "The forms use PATCH." };
 
 const STATUS_PAGE_FORMS = {
   in: [
@@ -16,17 +16,17 @@ const POST_FORMS = {
 };
 
 export default {
-  "GET /maintenance-windows/{id}": COVERED_BY_LIST,
-  "GET /status-posts/{id}": COVERED_BY_LIST,
+  "GET /maintenance-windows/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
+  "GET /status-posts/{id}": SAME_FIELDS_AS_LIST_ENDPOINT,
   "PATCH /maintenance-windows/{id}": {
     reason: "The form replaces the window, which can change every field.",
   },
   "PUT /maintenance-windows/{id}": {
     reason: "The form uses the equivalent POST /maintenance-windows/{id}/replace.",
   },
-  "PUT /silences/{id}": COVERED_BY_PATCH,
-  "PUT /status-pages/{id}": COVERED_BY_PATCH,
-  "PUT /status-posts/{id}": COVERED_BY_PATCH,
+  "PUT /silences/{id}": CONSOLE_USES_PATCH,
+  "PUT /status-pages/{id}": CONSOLE_USES_PATCH,
+  "PUT /status-posts/{id}": CONSOLE_USES_PATCH,
 
   NewStatusPage: STATUS_PAGE_FORMS,
   StatusPageChange: STATUS_PAGE_FORMS,

@@ -30,11 +30,11 @@ class Score(NamedTuple):
 
 def score_detections(series: Series, rows: Iterable[int]) -> Score:
     detections = [row for row in rows if row >= series.first_scored_row]
-    correct = sum(any(row in event.rows for event in series.events) for row in detections)
+    correct_count = sum(any(row in event.rows for event in series.events) for row in detections)
     recall_events = [event for event in series.events if event.counts_for_recall]
-    detected = sum(any(row in event.rows for row in detections) for event in recall_events)
+    detected_count = sum(any(row in event.rows for row in detections) for event in recall_events)
     months = (series.times[-1] - series.times[series.first_scored_row]) / (30 * DAY)
-    return Score(correct, len(detections), detected, len(recall_events), months)
+    return Score(correct_count, len(detections), detected_count, len(recall_events), months)
 
 
 def sum_scores(scores: Iterable[Score]) -> Score:
@@ -47,10 +47,10 @@ def score_best_setting(training_scores: list[list[Score]], test_scores: list[lis
     Both arguments are indexed by series, and then by setting.
     """
     totals = [sum_scores(scores) for scores in zip(*training_scores, strict=True)]
-    best = totals.index(
+    best_index = totals.index(
         max(totals, key=lambda score: harmonic_mean([score.precision, score.recall]))
     )
-    return sum_scores(scores[best] for scores in test_scores)
+    return sum_scores(scores[best_index] for scores in test_scores)
 
 
 def cross_validate(scores_by_series: list[list[Score]]) -> Score:
@@ -65,7 +65,7 @@ def cross_validate(scores_by_series: list[list[Score]]) -> Score:
 def fixed_threshold_detections(
     series: Series, ratio: float, slow_streak: int, recovery_streak: int
 ) -> Iterator[int]:
-    """Yields each row at which a fixed multiple of the initial median detects a slowdown."""
+    """Yields the row of each detected slowdown. The threshold is `ratio` times the initial median."""
     limit = ratio * median(series.values[: series.first_scored_row])
     is_slow = False
     streak = 0
@@ -105,10 +105,10 @@ def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool
             ]
         )
 
-    shipped = sum_scores(scores[0] for scores in detector_scores)
+    default_score = sum_scores(scores[0] for scores in detector_scores)
     baseline = cross_validate(threshold_scores)
     rows = {
-        "the detector, as shipped": shipped,
+        "the detector, as shipped": default_score,
         "the detector, cross-validated": cross_validate([scores[1:] for scores in detector_scores]),
         "fixed multiple, cross-validated": baseline,
         "fixed multiple, tuned on all files": score_best_setting(
@@ -126,7 +126,7 @@ def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool
             f"{name} | {columns} |",
             flush=True,
         )
-    return shipped.precision > baseline.precision and shipped.recall > baseline.recall
+    return default_score.precision > baseline.precision and default_score.recall > baseline.recall
 
 
 def main() -> int:

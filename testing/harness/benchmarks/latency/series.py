@@ -34,10 +34,12 @@ def latency_increases(values: list[float], labels: list[bool]) -> Iterator[Label
     Only rises of at least 5% that last at least 8 rows count towards recall.
     """
     edges = [0, *(row for row, label in enumerate(labels) if label and row), len(values)]
-    for before, row, after in zip(edges, edges[1:], edges[2:], strict=False):
-        rise = median(values[row:after]) / median(values[before:row])
-        if rise > 1:
-            yield LabelledEvent(range(row - 2, row + 16), rise >= 1.05 and after - row >= 8)
+    for previous_edge, row, next_edge in zip(edges, edges[1:], edges[2:], strict=False):
+        increase_ratio = median(values[row:next_edge]) / median(values[previous_edge:row])
+        if increase_ratio > 1:
+            yield LabelledEvent(
+                range(row - 2, row + 16), increase_ratio >= 1.05 and next_edge - row >= 8
+            )
 
 
 def anomalous_hours(_values: list[float], labels: list[bool]) -> Iterator[LabelledEvent]:

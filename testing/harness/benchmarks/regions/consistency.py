@@ -42,16 +42,16 @@ def check_unlabelled_monitor_rejected(installation: Installation, plan: HistoryP
 
 def check_outage(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> None:
     """Checks that the incident and history cover the period in which most regions were failing."""
-    starts = []
-    ends = []
+    start_times = []
+    end_times = []
     for region in monitor.regions:
         series = checks[monitor.name, region]
         failed_indexes = [index for index, check in enumerate(series) if not check.succeeded]
-        starts.append(series[failed_indexes[0]].at)
-        ends.append(series[failed_indexes[-1] + 1].at)
+        start_times.append(series[failed_indexes[0]].at)
+        end_times.append(series[failed_indexes[-1] + 1].at)
 
-    quorum = len(starts) // 2 + 1
-    outage = Span(sorted(starts)[quorum - 1], sorted(ends)[-quorum])
+    quorum = len(start_times) // 2 + 1
+    outage = Span(sorted(start_times)[quorum - 1], sorted(end_times)[-quorum])
     monitor_id = api.call("GET", f"monitors/{monitor.name}")["id"]
     query_span = outage.widened(DAY / 4)
     [incident] = [
@@ -81,18 +81,18 @@ def check_slowdown(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> No
     series = checks[monitor.name, region]
     slow_indexes = [index for index, check in enumerate(series) if check.duration_ms > slow_ms]
     [item] = api.items("region-comparison", monitor=monitor.name)
-    [(reported_region, reported)] = [
+    [(reported_region, reported_slowdown)] = [
         (cell["region"], slowdown) for cell in item["regions"] for slowdown in cell["slowdowns"]
     ]
-    assert (reported_region, reported["phase"]) == (region, "tls"), reported
+    assert (reported_region, reported_slowdown["phase"]) == (region, "tls"), reported_slowdown
     assert (
-        abs(parse_timestamp(reported["started_at"]) - series[slow_indexes[0]].at)
+        abs(parse_timestamp(reported_slowdown["started_at"]) - series[slow_indexes[0]].at)
         < TIME_TOLERANCE_SECONDS
-    ), reported
+    ), reported_slowdown
     recovered_at = series[slow_indexes[-1] + 1].at
-    assert abs(parse_timestamp(reported["ended_at"]) - recovered_at) < TIME_TOLERANCE_SECONDS, (
-        reported
-    )
+    assert (
+        abs(parse_timestamp(reported_slowdown["ended_at"]) - recovered_at) < TIME_TOLERANCE_SECONDS
+    ), reported_slowdown
 
 
 def check_events(api: Api, plan: HistoryPlan, checks: ChecksBySeries) -> None:

@@ -27,17 +27,17 @@ class QuantileError:
 
 def query_ranges(history_span: Span) -> dict[str, list[Span]]:
     """Returns time ranges that cover packed results, individual rows, and a mix of the two."""
-    first = history_span.start // QUARTER_DAY * QUARTER_DAY + QUARTER_DAY
-    last = history_span.end // QUARTER_DAY * QUARTER_DAY
+    first_boundary = history_span.start // QUARTER_DAY * QUARTER_DAY + QUARTER_DAY
+    last_boundary = history_span.end // QUARTER_DAY * QUARTER_DAY
     end = history_span.end // 1 + 1
     return {
         "from a quarter of a day": [
-            Span(first, last),
-            Span(first + QUARTER_DAY, end),
-            Span(last - QUARTER_DAY, last),
+            Span(first_boundary, last_boundary),
+            Span(first_boundary + QUARTER_DAY, end),
+            Span(last_boundary - QUARTER_DAY, last_boundary),
         ],
         "from another time": [
-            Span(first + 4_321, last - 1_234),
+            Span(first_boundary + 4_321, last_boundary - 1_234),
             Span(end - DAY, end),
             Span(end - HOUR, end),
             Span(end - 16 * HOUR, end - 12 * HOUR),
@@ -46,29 +46,31 @@ def query_ranges(history_span: Span) -> dict[str, list[Span]]:
 
 
 def quantile_errors(
-    reported: Mapping[str, Any], series: list[GeneratedCheck], span: Span, context: str
+    reported_stats: Mapping[str, Any], series: list[GeneratedCheck], span: Span, context: str
 ) -> Iterator[QuantileError]:
     """Yields the relative error of each reported percentile, using the nearest-rank method."""
-    first, last = (
+    start_index, end_index = (
         bisect_left(series, at, key=lambda check: check.at) for at in (span.start, span.end)
     )
-    durations = sorted(check.duration_ms for check in series[first:last] if check.succeeded)
+    durations = sorted(
+        check.duration_ms for check in series[start_index:end_index] if check.succeeded
+    )
     context = f"{context}, {format_timestamp(span.start)} to {format_timestamp(span.end)}"
-    counts = last - first, last - first - len(durations)
-    assert (reported["checks"], reported["failed"]) == counts, (
-        f"{context}: (checks, failed) are {counts}, not {reported}"
+    counts = end_index - start_index, end_index - start_index - len(durations)
+    assert (reported_stats["checks"], reported_stats["failed"]) == counts, (
+        f"{context}: (checks, failed) are {counts}, not {reported_stats}"
     )
 
     for percent in PERCENTILES:
-        reported_ms = reported[f"p{percent}"]
+        reported_ms = reported_stats[f"p{percent}"]
         assert (reported_ms is None) == (not durations), (
             f"{context}: p{percent} of {len(durations)} durations is {reported_ms}"
         )
         if durations:
-            exact = durations[(len(durations) * percent + 99) // 100 - 1]
+            exact_ms = durations[(len(durations) * percent + 99) // 100 - 1]
             yield QuantileError(
-                abs(reported_ms / exact - 1),
-                f"{context}: p{percent} is {exact} ms, not {reported_ms}",
+                abs(reported_ms / exact_ms - 1),
+                f"{context}: p{percent} is {exact_ms} ms, not {reported_ms}",
             )
 
 
@@ -120,12 +122,12 @@ def measure(api: Api, checks: ChecksBySeries) -> bool:
     ):
         for kind, spans in query_ranges(history_span).items():
             errors = [error for span in spans for error in find_errors(api, checks, span)]
-            worst = max(errors, key=lambda error: error.relative_error)
+            worst_error = max(errors, key=lambda error: error.relative_error)
             print(
                 f"| {name}, {kind}: largest error of {len(errors):,} quantiles | "
-                f"{worst.relative_error:.2%} | {MAX_RELATIVE_ERROR:.0%} |"
+                f"{worst_error.relative_error:.2%} | {MAX_RELATIVE_ERROR:.0%} |"
             )
-            if worst.relative_error > MAX_RELATIVE_ERROR:
+            if worst_error.relative_error > MAX_RELATIVE_ERROR:
                 is_met = False
-                print(f"  {worst.description}")
+                print(f"  {worst_error.description}")
     return is_met

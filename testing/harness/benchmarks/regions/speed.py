@@ -55,33 +55,35 @@ def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
     def fetch_pages(max_pages: float) -> tuple[float, int, int]:
         """Returns the elapsed seconds, the page count, and the number of cells with data."""
         query = {"from": format_timestamp(time.time() - days * DAY)}
-        started = time.monotonic()
-        pages = 0
-        cells = 0
-        while pages < max_pages:
+        started_at = time.monotonic()
+        page_count = 0
+        cell_count = 0
+        while page_count < max_pages:
             page = api.call("GET", f"region-comparison?{urlencode(query)}")
-            pages += 1
-            cells += sum(bool(cell["p99"]) for item in page["items"] for cell in item["regions"])
+            page_count += 1
+            cell_count += sum(
+                bool(cell["p99"]) for item in page["items"] for cell in item["regions"]
+            )
             if not page.get("next_cursor"):
                 break
             query["cursor"] = page["next_cursor"]
-        return time.monotonic() - started, pages, cells
+        return time.monotonic() - started_at, page_count, cell_count
 
     first_page_loads = [fetch_pages(1) for _ in range(PAGE_LOAD_COUNT)]
     times = [elapsed for elapsed, _, _ in first_page_loads]
-    cells = min(cells for _, _, cells in first_page_loads)
-    assert cells, "the first page has no figures"
+    cell_count = min(cell_count for _, _, cell_count in first_page_loads)
+    assert cell_count, "the first page has no figures"
 
-    label = f"the first page, {cells} cells: median and slowest of {PAGE_LOAD_COUNT}"
+    label = f"the first page, {cell_count} cells: median and slowest of {PAGE_LOAD_COUNT}"
     print(
         f"| {label} | {median(times):.2f} s and {max(times):.2f} s | "
         f"{MAX_PAGE_LOAD_SECONDS:.0f} s |"
     )
-    elapsed, pages, cells = fetch_pages(float("inf"))
-    assert cells == sum(len(monitor.regions) for monitor in plan.monitors), (
-        f"all pages have {cells} cells"
+    elapsed, page_count, cell_count = fetch_pages(float("inf"))
+    assert cell_count == sum(len(monitor.regions) for monitor in plan.monitors), (
+        f"all pages have {cell_count} cells"
     )
-    print(f"| all {pages} pages, {cells:,} cells | {elapsed:.2f} s | |", flush=True)
+    print(f"| all {page_count} pages, {cell_count:,} cells | {elapsed:.2f} s | |", flush=True)
     return max(times) <= MAX_PAGE_LOAD_SECONDS
 
 
@@ -101,11 +103,11 @@ def measure_learning_overhead(
 
     overheads = []
     for _ in range(ROUNDS):
-        before = read_cpu_and_result_counts()
+        usage_before = read_cpu_and_result_counts()
         sleep(seconds)
         cost_with, cost_without = (
             1e6 * (new[0] - old[0]) / (new[1] - old[1])
-            for old, new in zip(before, read_cpu_and_result_counts(), strict=True)
+            for old, new in zip(usage_before, read_cpu_and_result_counts(), strict=True)
         )
         print(
             "| CPU time for a result, with and without learning | "

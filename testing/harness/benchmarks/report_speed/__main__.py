@@ -37,41 +37,41 @@ def verify_report(
 ) -> None:
     report = api.call("GET", f"reports?{query}")
     rows = {row["name"]: row for row in report["monitors"]}
-    if until := report.get("checks_until"):
-        assert monitor_count > MAX_MONITORS_WITH_RECENT_CHECKS, until
-        period = period[0], datetime.fromisoformat(until).timestamp()
+    if checks_until := report.get("checks_until"):
+        assert monitor_count > MAX_MONITORS_WITH_RECENT_CHECKS, checks_until
+        period = period[0], datetime.fromisoformat(checks_until).timestamp()
 
     assert sum(row["figures"]["checks"]["total"] > 0 for row in rows.values()) == monitor_count
-    for (monitor, region), generated in checks.items():
-        in_period = [check for check in generated if period[0] <= check.at < period[1]]
+    for (monitor, region), generated_checks in checks.items():
+        in_period = [check for check in generated_checks if period[0] <= check.at < period[1]]
         durations = sorted(check.duration_ms for check in in_period if check.succeeded)
-        reported = next(
+        reported_stats = next(
             entry["checks"] for entry in rows[monitor]["regions"] if entry["region"] == region
         )
-        assert (reported["total"], reported["failed"]) == (
+        assert (reported_stats["total"], reported_stats["failed"]) == (
             len(in_period),
             len(in_period) - len(durations),
         ), (
             monitor,
             region,
-            reported,
+            reported_stats,
         )
 
         for percent in 50, 95, 99:
-            exact = durations[math.ceil(len(durations) * percent / 100) - 1]
-            assert abs(reported[f"p{percent}_ms"] / exact - 1) <= MAX_QUANTILE_ERROR, (
+            exact_ms = durations[math.ceil(len(durations) * percent / 100) - 1]
+            assert abs(reported_stats[f"p{percent}_ms"] / exact_ms - 1) <= MAX_QUANTILE_ERROR, (
                 monitor,
                 region,
-                reported,
-                exact,
+                reported_stats,
+                exact_ms,
             )
 
 
 def time_report(api: Api, query: str) -> float:
-    started = time.monotonic()
+    started_at = time.monotonic()
     status, text = api.raw_request("GET", f"/api/v1/reports?{query}&format=html")
     assert status == 200, text
-    return time.monotonic() - started
+    return time.monotonic() - started_at
 
 
 def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
@@ -89,7 +89,8 @@ def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
         checks = generate_history_with_checks(
             installation, replace(plan, monitors=plan.monitors[: options.generated])
         )
-        # Midnight in Berlin in winter. Neither end aligns with a summary, which is the slow case.
+        # The period starts and ends at midnight CET. That is the slow case, because the stored
+        # summaries are aligned to UTC.
         now = int(time.time())
         end = (now - 7 * HOUR) // DAY * DAY - HOUR
         start = end - options.days * DAY
@@ -100,16 +101,16 @@ def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
         # No agent runs, so a scheduler would open an incident for every monitor.
         control_plane.start_and_wait("--roles", "api")
         api.log_in()
-        for name, until in ("a month that is over", end), ("a month until now", now):
+        for name, period_end in ("a month that is over", end), ("a month until now", now):
             query = urlencode(
                 {
                     "from": format_timestamp(start),
-                    "to": format_timestamp(until),
+                    "to": format_timestamp(period_end),
                     "time_zone": "Europe/Berlin",
                 }
             )
             times = [time_report(api, query) for _ in range(RUNS)]
-            verify_report(api, checks, query, (start, until), monitor_count)
+            verify_report(api, checks, query, (start, period_end), monitor_count)
             print(
                 f"| {monitor_count:,} | {name} | {median(times):.2f} s | {max(times):.2f} s |",
                 flush=True,

@@ -37,7 +37,7 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
 
         response = installation.api.call("POST", "api-tokens", {"name": "k6", "role": "viewer"})
         token = response["token"]
-        summary = installation.directory / "k6.json"
+        summary_file = installation.directory / "k6.json"
         environment = {"PATH": os.environ["PATH"], "HOME": str(installation.directory)}
         environment |= {
             "HYPERVERGE_URL": f"http://{installation.api.address}",
@@ -49,7 +49,7 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
             "--quiet",
             "--no-usage-report",
             "--address=",
-            f"--summary-export={summary}",
+            f"--summary-export={summary_file}",
             str(K6_SCRIPT),
         ]
         status = subprocess.run(
@@ -59,16 +59,17 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         if status not in (0, THRESHOLD_EXIT_CODE):
             raise HarnessError(f"k6 ended with status {status}")
         installation.require_alive()
-        metrics = json.loads(summary.read_text())["metrics"]
+        metrics = json.loads(summary_file.read_text())["metrics"]
 
     prefix = f"{DURATION_METRIC}{{name:"
-    pages = {
+    timings_by_page = {
         name.removeprefix(prefix)[:-1]: times
         for name, times in sorted(metrics.items())
         if name.startswith(prefix)
     }
     for page, times in (
-        pages | {f"all {metrics['http_reqs']['count']} requests": metrics[DURATION_METRIC]}
+        timings_by_page
+        | {f"all {metrics['http_reqs']['count']} requests": metrics[DURATION_METRIC]}
     ).items():
         print(
             f"{page}: median {times['med']:.1f} ms, p95 {times['p(95)']:.1f} ms, "

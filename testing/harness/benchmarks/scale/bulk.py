@@ -60,25 +60,25 @@ def measure(bin_dir: Path, postgres_url: str | None, count: int) -> dict[str, Ap
                 ), response["items"][:1]
 
             def slowest_request_during_apply(path: str) -> float:
-                longest = 0.0
+                longest_seconds = 0.0
                 while wait([apply_future], 0.1).not_done:
-                    longest = max(longest, time_request(lambda: require_ok(path)))
-                return longest
+                    longest_seconds = max(longest_seconds, time_request(lambda: require_ok(path)))
+                return longest_seconds
 
-            before = server_cpu_seconds(installation, postgres_url)
+            cpu_before = server_cpu_seconds(installation, postgres_url)
             apply_future = pool.submit(time_request, apply)
-            waits = list(pool.map(slowest_request_during_apply, (ping_path, "/ready")))
+            slowest_durations = list(pool.map(slowest_request_during_apply, (ping_path, "/ready")))
             return ApplyCost(
                 apply_future.result(),
-                server_cpu_seconds(installation, postgres_url) - before,
-                *waits,
+                server_cpu_seconds(installation, postgres_url) - cpu_before,
+                *slowest_durations,
             )
 
-        half = count // 2
+        half_count = count // 2
         costs = {"create": measure_apply(count, count), "unchanged": measure_apply(count, 0)}
         costs |= {
-            "prune half, dry run": measure_apply(count - half, half, dry_run=True),
-            "prune half": measure_apply(count - half, half),
+            "prune half, dry run": measure_apply(count - half_count, half_count, dry_run=True),
+            "prune half": measure_apply(count - half_count, half_count),
         }
 
     for name, cost in costs.items():

@@ -40,30 +40,36 @@ SECONDS_BETWEEN_FAULTS = 20.0
 def break_targets(test_round: Round, rng: Random) -> None:
     now = time.time()
     logs = [monitor.log for monitor in test_round.monitors]
-    healthy = [
+    healthy_logs = [
         log
         for log in logs
         if all(fault.span.end + SECONDS_BETWEEN_FAULTS < now for fault in log.faults)
     ]
-    for log in rng.sample(healthy, min(len(healthy), ceil(FAILING_FRACTION * len(logs)))):
+    for log in rng.sample(healthy_logs, min(len(healthy_logs), ceil(FAILING_FRACTION * len(logs)))):
         log.faults.append(
             Fault("all-regions", Span(now, now + rng.uniform(*FAULT_SECONDS)), "down")
         )
 
 
 def inject_failures(
-    test_round: Round, replicas: list[ControlPlane], pair: PostgresPair, kills: int, failovers: int
+    test_round: Round,
+    replicas: list[ControlPlane],
+    pair: PostgresPair,
+    kill_count: int,
+    failover_count: int,
 ) -> None:
     installation = test_round.installation
     rng = test_round.plan.rng("events")
     start = time.time()
-    event_count = kills + failovers
-    failover_steps = {int((index + 0.5) * event_count / failovers) for index in range(failovers)}
+    event_count = kill_count + failover_count
+    failover_steps = {
+        int((index + 0.5) * event_count / failover_count) for index in range(failover_count)
+    }
     for event in range(event_count):
         break_targets(test_round, rng)
         # Agents send results once a second, so jitter spreads the kills across that cycle.
         sleep_until(start + (event + rng.random()) * SECONDS_PER_EVENT)
-        started = time.time()
+        started_at = time.time()
         if event in failover_steps:
             pair.fail_over()
         else:
@@ -78,21 +84,23 @@ def inject_failures(
         if event in failover_steps:
             print(
                 "failover: all replicas are ready after "
-                f"{test_round.controller.log_action(started, 'failover').length:.1f} s",
+                f"{test_round.controller.log_action(started_at, 'failover').length:.1f} s",
                 flush=True,
             )
 
-    sessions = len(list(ledger.agent_log_entries(installation, "session established")))
+    session_count = len(list(ledger.agent_log_entries(installation, "session established")))
     results = ledger.acknowledged_results(installation).total()
-    print(f"{kills} kills and {failovers} failovers took {time.time() - start:.0f} s")
+    print(f"{kill_count} kills and {failover_count} failovers took {time.time() - start:.0f} s")
     print(
-        f"until then: {sessions} sessions, {results} results acknowledged, "
+        f"until then: {session_count} sessions, {results} results acknowledged, "
         f"{len(installation.notifications)} notifications",
         flush=True,
     )
 
-    ends = [fault.span.end for monitor in test_round.monitors for fault in monitor.log.faults]
-    test_round.span = Span(start, max([time.time(), *ends]) + COOLDOWN_SECONDS)
+    fault_end_times = [
+        fault.span.end for monitor in test_round.monitors for fault in monitor.log.faults
+    ]
+    test_round.span = Span(start, max([time.time(), *fault_end_times]) + COOLDOWN_SECONDS)
     sleep_until(test_round.span.end)
 
 
@@ -116,11 +124,11 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
     wait_for_backlog(test_round)
     test_round.poll_until_correct(list(test_round.monitors), SETTLE_TIMEOUT)
     comparisons = test_round.comparisons.values()
-    failing = [comparison for comparison in comparisons if comparison.problems]
-    for comparison in failing[:MAX_PRINTED_FAILURES]:
+    failed_comparisons = [comparison for comparison in comparisons if comparison.problems]
+    for comparison in failed_comparisons[:MAX_PRINTED_FAILURES]:
         print("\n".join(describe_failure(test_round, comparison)))
 
-    faults = sum(len(comparison.truth.log.faults) for comparison in comparisons)
+    fault_count = sum(len(comparison.truth.log.faults) for comparison in comparisons)
     observed_outages = sum(
         outage.requires_incident and outage.has_clear_bounds
         for comparison in comparisons
@@ -129,46 +137,53 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
     error = max(
         max_downtime_error(comparison.truth, comparison.observations) for comparison in comparisons
     )
-    print(f"{faults} outages, {len(test_round.installation.notifications)} notifications")
+    print(f"{fault_count} outages, {len(test_round.installation.notifications)} notifications")
     print(f"the largest error of a down time is {error:.2f} intervals", flush=True)
 
-    # The timeline checks skip outages that were only partly observed, so require that none were.
-    if observed_outages != faults:
+    # Require that every outage was fully observed, because the timeline checks skip any that
+    # wasn't.
+    if observed_outages != fault_count:
         yield (
-            f"the agents see each of the {faults} outages from beginning to end, "
+            f"the agents see each of the {fault_count} outages from beginning to end, "
             f"not {observed_outages}"
         )
-    failed = Counter(
+    failures_by_check = Counter(
         check for comparison in comparisons for check in {check for check, _ in comparison.problems}
     )
     yield from (
         f"the check {check!r} holds: {count} monitors are wrong"
-        for check, count in sorted(failed.items())
+        for check, count in sorted(failures_by_check.items())
     )
 
 
 def find_missed_goals(test_round: Round) -> list[str]:
     installation = test_round.installation
-    missed = list(compare_with_truth(test_round))
-    # A delivery that a killed replica had claimed is retried only after its lease expires.
+    missed_goals = list(compare_with_truth(test_round))
+    # A killed replica still holds the leases on its deliveries. Wait for the leases to expire, so
+    # that another replica can retry the deliveries.
     with suppress(HarnessError):
         wait_for(
             "the deliveries",
             lambda: not any(ledger.compare_deliveries(installation)),
             SETTLE_TIMEOUT,
         )
-    missed += ledger.compare_deliveries(installation)
+    missed_goals += ledger.compare_deliveries(installation)
     for agent in installation.agents.values():
         agent.stop(kill=False)
-    return [*missed, *ledger.compare_results(installation, test_round.monitors)]
+    return [*missed_goals, *ledger.compare_results(installation, test_round.monitors)]
 
 
 def run(
-    bin_dir: Path, monitor_count: int, replica_count: int, kills: int, failovers: int, seed: int
+    bin_dir: Path,
+    monitor_count: int,
+    replica_count: int,
+    kill_count: int,
+    failover_count: int,
+    seed: int,
 ) -> list[str]:
     """Runs the benchmark, and returns a description of each missed goal."""
     with postgres_pair() as pair, large_installation(bin_dir, pair.url, REGIONS) as installation:
-        alerting = AlertReceivers(installation)
+        alert_receivers = AlertReceivers(installation)
         replicas = start_replicas(installation, replica_count)
         for agent in installation.agents.values():
             ledger.log_acknowledgements(agent)
@@ -179,7 +194,7 @@ def run(
         ]
         test_round = Round(
             installation,
-            alerting,
+            alert_receivers,
             RoundPlan(seed, number=0, event="failover", event_at=0, monitors=plans),
         )
         test_round.create_monitors(plans)
@@ -188,5 +203,5 @@ def run(
             lambda: all(monitor.is_warmed_up() for monitor in test_round.monitors),
             START_TIMEOUT,
         )
-        inject_failures(test_round, replicas, pair, kills, failovers)
+        inject_failures(test_round, replicas, pair, kill_count, failover_count)
         return find_missed_goals(test_round)

@@ -65,7 +65,7 @@ def report_violations(goal: str, violations: Collection[object]) -> Iterator[str
 
 def compare_results(installation: Installation, monitors: Iterable[Monitor]) -> Iterator[str]:
     """Yields the missed goals. Call this after the agents have sent all results and stopped."""
-    acknowledged = acknowledged_results(installation)
+    acknowledged_counts = acknowledged_results(installation)
     slots = Counter(query_rows(installation, SCHEDULED_CHECKS_SQL))
     stored_outcomes = Counter(query_rows(installation, CHECK_OUTCOMES_SQL))
     target_outcomes: RowCounts = Counter(
@@ -73,7 +73,7 @@ def compare_results(installation: Installation, monitors: Iterable[Monitor]) -> 
         for monitor in monitors
         for request in monitor.log.requests
     )
-    print(f"slots: {acknowledged.total()} acknowledged, {slots.total()} stored")
+    print(f"slots: {acknowledged_counts.total()} acknowledged, {slots.total()} stored")
     print(
         f"with confirmation checks: {target_outcomes.total()} seen by the targets, "
         f"{stored_outcomes.total()} stored",
@@ -81,9 +81,9 @@ def compare_results(installation: Installation, monitors: Iterable[Monitor]) -> 
     )
     yield from report_violations(
         "each agent logs acknowledged results",
-        installation.agents.keys() - {slot[1] for slot in acknowledged},
+        installation.agents.keys() - {slot[1] for slot in acknowledged_counts},
     )
-    yield from report_violations("each acknowledged result is stored", acknowledged - slots)
+    yield from report_violations("each acknowledged result is stored", acknowledged_counts - slots)
     yield from report_violations(
         "no result is stored twice", [slot for slot, count in slots.items() if count > 1]
     )
@@ -100,8 +100,8 @@ def compare_deliveries(installation: Installation) -> Iterator[str]:
     yield from report_violations(
         "no notification waits or is a dead letter", query_rows(installation, UNSENT_DELIVERIES_SQL)
     )
-    sent = {delivery for (delivery,) in query_rows(installation, SENT_DELIVERIES_SQL)}
+    sent_delivery_ids = {delivery for (delivery,) in query_rows(installation, SENT_DELIVERIES_SQL)}
     yield from report_violations(
         "the receiver has each notification that counts as delivered",
-        sent - set(installation.notifications),
+        sent_delivery_ids - set(installation.notifications),
     )

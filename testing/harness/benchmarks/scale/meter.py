@@ -63,14 +63,16 @@ class PhaseMeter:
         )
 
     def time_console_requests(self) -> dict[str, float]:
-        call = self.installation.api.call
-        edit = {"labels": {"at": str(int(time.time()))}}
+        call_api = self.installation.api.call
+        label_patch = {"labels": {"at": str(int(time.time()))}}
         requests: dict[str, Callable[[], object]] = {
-            "first page": partial(call, "GET", "board/page?limit=200")
+            "first page": partial(call_api, "GET", "board/page?limit=200")
         }
         requests["whole board" if self.dashboard_path == "board" else "board"] = self.poll_dashboard
-        requests |= {path.partition("?")[0]: partial(call, "GET", path) for path in CONSOLE_PATHS}
-        requests["edit"] = partial(call, "PATCH", "monitors/idle", edit)
+        requests |= {
+            path.partition("?")[0]: partial(call_api, "GET", path) for path in CONSOLE_PATHS
+        }
+        requests["edit"] = partial(call_api, "PATCH", "monitors/idle", label_patch)
         return {name: time_request(request) for name, request in requests.items()}
 
     def measure_phase(
@@ -86,13 +88,13 @@ class PhaseMeter:
         With `simulate_user`, it also times the requests that an open console would send.
         """
         cpu_before = self.cpu_seconds()
-        started = time.monotonic()
+        started_at = time.monotonic()
         self.dashboard_path = "board"
         written_before = written_bytes(self.replicas, self.postgres_url)
         response_times: dict[str, list[float]] = defaultdict(list)
         lags: list[float] = []
-        while time.monotonic() - started < seconds and not until():
-            if time.monotonic() - started >= LAG_SAMPLE_SECONDS * len(lags):
+        while time.monotonic() - started_at < seconds and not until():
+            if time.monotonic() - started_at >= LAG_SAMPLE_SECONDS * len(lags):
                 lags.append(self.lag_seconds())
             if simulate_user:
                 for request, response_time in self.time_console_requests().items():
@@ -100,14 +102,14 @@ class PhaseMeter:
             sleep(CONSOLE_POLL_SECONDS if simulate_user else poll_interval)
 
         self.installation.require_alive()
-        elapsed = time.monotonic() - started
+        elapsed = time.monotonic() - started_at
         sample_seconds = max(elapsed, poll_interval)
         cores = [
             (end - start) / sample_seconds
             for start, end in zip(cpu_before, self.cpu_seconds(), strict=True)
         ]
-        written = written_bytes(self.replicas, self.postgres_url) - written_before
-        write_rate = written / sample_seconds
+        bytes_written = written_bytes(self.replicas, self.postgres_url) - written_before
+        write_rate = bytes_written / sample_seconds
         lag = max([*lags, self.lag_seconds()])
 
         cores_by_process = " + ".join(f"{used_cores:.1%}" for used_cores in cores)

@@ -123,7 +123,7 @@ def check_works_after_migration(installation: Installation, ping_path: str) -> N
     installation.enrol_agent("new").start()
 
     target = installation.servers.listen(installation.host, respond_ok)
-    http = {"auth": {"bearer": "{{secret.token}}"}}
+    http_options = {"auth": {"bearer": "{{secret.token}}"}}
     installation.api.create(
         "monitors",
         {
@@ -131,7 +131,7 @@ def check_works_after_migration(installation: Installation, ping_path: str) -> N
             "target": f"http://{target}/",
             "interval": "1s",
             "timeout": "1s",
-            "http": http,
+            "http": http_options,
         },
     )
     wait_for(
@@ -178,7 +178,7 @@ def run(
         control_plane.configure(sqlite_settings)
         start_api(installation)
         ping_path = create_sample_resources(installation)
-        before = {
+        responses_before = {
             path: normalised_response(installation.api, path)
             for path in readable_paths(installation.api, time.time() - days * DAY, time.time())
         }
@@ -186,11 +186,11 @@ def run(
         control_plane.stop(kill=True)
 
         source_digest = file_sha256(file)
-        started = time.monotonic()
+        started_at = time.monotonic()
         assert_command_output(installation, migrate_arguments, 0, "] checks: already copied")
         print(
             f"{file.stat().st_size / 1e6:.0f} MB: "
-            f"the second run took {time.monotonic() - started:.1f} s",
+            f"the second run took {time.monotonic() - started_at:.1f} s",
             flush=True,
         )
         assert_command_output(installation, migrate_arguments, 0, "already complete")
@@ -199,7 +199,7 @@ def run(
         control_plane.configure(postgres_settings)
         start_api(installation)
         differences = []
-        for path, text in before.items():
+        for path, text in responses_before.items():
             if lines := list(
                 difflib.unified_diff(
                     text.splitlines(), normalised_response(installation.api, path).splitlines(), n=0
@@ -207,7 +207,7 @@ def run(
             ):
                 differences.append(f"GET {path} is the same: {' '.join(lines[2:20])}")
 
-        print(f"compared {len(before)} answers", flush=True)
+        print(f"compared {len(responses_before)} answers", flush=True)
         control_plane.stop(kill=False)
         check_works_after_migration(installation, ping_path)
         control_plane.configure(sqlite_settings)

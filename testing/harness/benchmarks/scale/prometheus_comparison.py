@@ -35,16 +35,16 @@ def prometheus_configs(
     urls: list[str], interval: int, exporter: str, alertmanager: str, webhook: str
 ) -> dict[str, object]:
     """The configuration files by name. JSON is valid YAML."""
-    relabelling: list[object] = [
+    relabel_rules: list[object] = [
         {"source_labels": ["__address__"], "target_label": label}
         for label in ("instance", "__param_target")
     ]
-    relabelling.append({"target_label": "__address__", "replacement": exporter})
+    relabel_rules.append({"target_label": "__address__", "replacement": exporter})
 
     job = {
         "metrics_path": "/probe",
         "static_configs": [{"targets": urls}],
-        "relabel_configs": relabelling,
+        "relabel_configs": relabel_rules,
     }
     quorum_rule = {"alert": "Down", "expr": "count by (instance) (probe_success == 0) >= 2"}
     return {
@@ -128,9 +128,9 @@ def measure(
     """Returns the CPU cores used in the steady state and during the outage."""
 
     def measure_cores(seconds: float) -> float:
-        before = read_cpu_seconds()
+        cpu_before = read_cpu_seconds()
         sleep(seconds)
-        return (read_cpu_seconds() - before) / seconds
+        return (read_cpu_seconds() - cpu_before) / seconds
 
     sleep(interval + WARM_UP_SECONDS)
     steady_cores = measure_cores(interval)

@@ -78,17 +78,19 @@ def time_stages(
 
     `stages` maps each stage's name to a query that counts the agents that have reached it.
     """
-    reached = dict.fromkeys(stages, inf)
+    seconds_by_stage = dict.fromkeys(stages, inf)
     for poll in count_up(1):
         installation.require_alive()
-        waiting = [name for name in stages if reached[name] == inf]
+        pending_stages = [name for name in stages if seconds_by_stage[name] == inf]
         counts = {
             name: query_int(installation, stages[name].format(since_ms=int(since * 1000)))
-            for name in waiting
+            for name in pending_stages
         }
         elapsed = time.time() - since
-        reached |= {name: elapsed for name in waiting if counts[name] == len(installation.agents)}
-        if inf not in reached.values() or elapsed > START_TIMEOUT:
+        seconds_by_stage |= {
+            name: elapsed for name in pending_stages if counts[name] == len(installation.agents)
+        }
+        if inf not in seconds_by_stage.values() or elapsed > START_TIMEOUT:
             break
 
         if poll % POLLS_PER_PROGRESS_LINE == 0:
@@ -98,7 +100,7 @@ def time_stages(
                 flush=True,
             )
         sleep(POLL_INTERVAL_SECONDS)
-    return reached
+    return seconds_by_stage
 
 
 def wait_for_stage(installation: Installation, stage: str, sql: str) -> None:
@@ -115,12 +117,12 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
         large_installation(bin_dir, postgres_url, ()) as installation,
         nginx_targets(installation) as addresses,
     ):
-        started = time.time()
-        numbers = count_up()
+        started_at = time.time()
+        monitor_numbers = count_up()
 
         def add_monitors(per_agent: int) -> None:
             new_numbers = [
-                next(numbers) for _ in range(ceil(per_agent * agent_count / REGION_COUNT))
+                next(monitor_numbers) for _ in range(ceil(per_agent * agent_count / REGION_COUNT))
             ]
             common_fields = {"kind": "Monitor", "interval": f"{interval}s"}
             monitors = [
@@ -146,27 +148,27 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
 
         print(
             f"{len(installation.api.items('monitors'))} monitors in each region, "
-            f"set up in {time.time() - started:.0f} s",
+            f"set up in {time.time() - started_at:.0f} s",
             flush=True,
         )
 
         with installation.control_plane_stopped(kill=False):
             sleep(DOWNTIME_SECONDS)
             restarted_at = time.time()
-        before = server_cpu_seconds(installation, postgres_url)
+        cpu_before = server_cpu_seconds(installation, postgres_url)
         add_monitors(1)
 
-        reached = time_stages(installation, RECOVERY_STAGES, restarted_at)
-        for stage, seconds in reached.items():
+        seconds_by_stage = time_stages(installation, RECOVERY_STAGES, restarted_at)
+        for stage, seconds in seconds_by_stage.items():
             print(f"all {agent_count} agents {stage} after {seconds:.1f} s")
         print(
-            f"CPU {server_cpu_seconds(installation, postgres_url) - before:.1f} s, "
+            f"CPU {server_cpu_seconds(installation, postgres_url) - cpu_before:.1f} s, "
             f"{peak_megabytes(installation.control_plane)} MB",
             flush=True,
         )
 
     return [
         f"all agents {stage} within {MAX_RECOVERY_SECONDS:.0f} s"
-        for stage, seconds in reached.items()
+        for stage, seconds in seconds_by_stage.items()
         if seconds > MAX_RECOVERY_SECONDS
     ]

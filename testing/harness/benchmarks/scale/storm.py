@@ -1,4 +1,4 @@
-"""Measures a mass outage: half of all monitors fail, then an unrelated one, and all recover."""
+"""Measures a mass outage: half of the monitors fail, an unrelated monitor fails, and all recover."""
 
 import subprocess
 from collections.abc import Iterator
@@ -40,14 +40,14 @@ def nginx_targets(installation: Installation) -> Iterator[list[str]]:
         free_address(next(installation.target_hosts)) for _ in range(TARGET_HOST_COUNT + 2)
     ]
     directory = installation.directory
-    listen = "".join(f"listen {address} backlog=4096;" for address in addresses)
+    listen_directives = "".join(f"listen {address} backlog=4096;" for address in addresses)
     temp_paths = "".join(
         f"{kind}_temp_path {directory}/nginx;"
         for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     )
     (directory / "nginx.conf").write_text(f"""
         daemon off; master_process off; pid {directory}/nginx.pid; events {{ worker_connections 8192; }}
-        http {{ access_log off; {temp_paths} server {{ {listen}
+        http {{ access_log off; {temp_paths} server {{ {listen_directives}
             location ~ ^/([a-z]+)/ {{ if (-f {directory}/$1) {{ return 503; }} return 200 ok; }} }} }}""")
 
     with subprocess.Popen(["nginx", "-e", "stderr", "-c", directory / "nginx.conf"]) as nginx:
@@ -77,13 +77,13 @@ def start_workload(
             {"name": name, "kind": "webhook", "config": {"url": url}, "default": name == "storm"},
         )
 
-    unrelated = {
+    unrelated_monitor = {
         "name": "unrelated",
         "target": f"http://{addresses[TARGET_HOST_COUNT]}/unrelated/",
         "interval": "5s",
         "notify": ["own"],
     }
-    installation.api.create("monitors", unrelated)
+    installation.api.create("monitors", unrelated_monitor)
 
     same_channel_monitor = {
         "name": "beside",
@@ -237,7 +237,7 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
 
 
 def general_goals(meter: PhaseMeter, stats: OutageStats, monitor_count: int) -> dict[str, bool]:
-    """Maps each goal that applies to installations of any size to whether it was met."""
+    """Returns whether each goal was met. These goals apply to installations of any size."""
     # Half of the generated monitors fail, plus the two unrelated monitors.
     expected_down = monitor_count // 2 + 2
     alert_seconds = stats.unrelated_alert.seconds + stats.same_channel_alert.seconds

@@ -14,13 +14,13 @@ from harness.programs import Program
 
 def time_request(request: Callable[[], object]) -> float:
     """Returns the request's duration in seconds, or infinity if it fails."""
-    started = time.monotonic()
+    started_at = time.monotonic()
     try:
         request()
     except (OSError, HarnessError) as error:
         print(f"a request failed: {str(error)[-200:]}", flush=True)
         return float("inf")
-    return time.monotonic() - started
+    return time.monotonic() - started_at
 
 
 def peak_megabytes(process: Program) -> int:
@@ -57,10 +57,10 @@ def server_cpu_seconds(installation: Installation, postgres_url: str | None) -> 
 
 def written_bytes(processes: Iterable[Program], postgres_url: str | None) -> int:
     """Returns the bytes that the processes and PostgreSQL have written to disk, including logs."""
-    written = 0
+    total_bytes = 0
     for pid in [*(str(process.pid) for process in processes), *postgres_pids(postgres_url)]:
         with suppress(OSError):
-            written += int(
+            total_bytes += int(
                 Path(f"/proc/{pid}/io").read_text().partition("write_bytes:")[2].split()[0]
             )
-    return written
+    return total_bytes

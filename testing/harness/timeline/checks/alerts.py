@@ -17,7 +17,7 @@ def find_problems(
     """Checks the team's alerts against the webhook notifications, which are verified separately."""
     for outage in truth.outages:
         for incident in matching_incidents(outage, observations):
-            ungrouped = [
+            ungrouped_notifications = [
                 notification
                 for notification in observations.notifications
                 if notification.incident == incident.id and not notification.group
@@ -25,7 +25,7 @@ def find_problems(
             opened_at = min(
                 (
                     notification.arrived_at
-                    for notification in ungrouped
+                    for notification in ungrouped_notifications
                     if notification.type == OPENED
                 ),
                 default=inf,
@@ -33,7 +33,7 @@ def find_problems(
             ended_at = min(
                 (
                     notification.arrived_at
-                    for notification in ungrouped
+                    for notification in ungrouped_notifications
                     if notification.type == RESOLVED
                 ),
                 default=inf,

@@ -13,12 +13,12 @@ COMPARED_STATES: tuple[State, ...] = ("down", "degraded", "unknown", "maintenanc
 def check_state_durations(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     for section in observations.history:
         for state in COMPARED_STATES:
-            expected = time_in_state(state, truth.history, section.span)
-            reported = section.seconds[state]
-            if expected.error(reported) > truth.tolerance:
+            expected_bounds = time_in_state(state, truth.history, section.span)
+            reported_seconds = section.seconds[state]
+            if expected_bounds.error(reported_seconds) > truth.tolerance:
                 yield (
-                    f"{section.span.describe(truth.span.start)} has {reported:.1f} s {state} "
-                    f"instead of {expected}"
+                    f"{section.span.describe(truth.span.start)} has {reported_seconds:.1f} s {state} "
+                    f"instead of {expected_bounds}"
                 )
 
 
@@ -26,10 +26,12 @@ def check_no_spurious_state(truth: GroundTruth, observations: Observations) -> I
     """Reports any time in a state that never occurred, even if it is within the tolerance."""
     strict_states: tuple[State, ...] = ("down", "up", "maintenance")
     for state in strict_states:
-        reported = sum(section.seconds[state] for section in observations.history)
-        occurred = time_in_state(state, [*truth.verdicts, *truth.history], truth.span).upper > 0
-        if not occurred and reported > truth.stalled_seconds:
-            yield f"history has {reported:.1f} s {state}, which the monitor never was"
+        reported_seconds = sum(section.seconds[state] for section in observations.history)
+        actual_bounds = (
+            time_in_state(state, [*truth.verdicts, *truth.history], truth.span).upper > 0
+        )
+        if not actual_bounds and reported_seconds > truth.stalled_seconds:
+            yield f"history has {reported_seconds:.1f} s {state}, but that state never occurred"
 
 
 def max_downtime_error(truth: GroundTruth, observations: Observations) -> float:

@@ -82,12 +82,12 @@ def check_duration_matches_history(truth: GroundTruth, observations: Observation
         )
 
         if outages and is_comparable:
-            length = sum(incident.span.length for [incident] in incidents_by_outage)
-            down = section.seconds["down"]
-            if abs(length - down) > CONSISTENCY_TOLERANCE + sum(
+            incident_seconds = sum(incident.span.length for [incident] in incidents_by_outage)
+            down_seconds = section.seconds["down"]
+            if abs(incident_seconds - down_seconds) > CONSISTENCY_TOLERANCE + sum(
                 closing_delay(truth, incident) for [incident] in incidents_by_outage
             ):
                 yield (
-                    f"{section.span.describe(truth.span.start)} has {down:.2f} s down, "
-                    f"and incidents of {length:.2f} s"
+                    f"{section.span.describe(truth.span.start)} has {down_seconds:.2f} s down, "
+                    f"and incidents of {incident_seconds:.2f} s"
                 )

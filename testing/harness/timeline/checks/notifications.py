@@ -13,7 +13,7 @@ from .incidents import matching_incidents
 
 OPENED = "incident.opened"
 RESOLVED = "incident.resolved"
-# Releases up to 0.4.0 use the second wording.
+# Also matches the wording of releases up to 0.4.0.
 BELOW_QUORUM_MESSAGE = re.compile(
     "too few regions were still failing|fell below its quorum before the notification was due"
 )
@@ -35,19 +35,19 @@ def check_each_outage_notified_once(
 def check_outage_notifications(
     truth: GroundTruth, outage: Outage, incident: Incident, observations: Observations
 ) -> Iterator[str]:
-    received = observations.notifications
-    for_incident = [
+    notifications = observations.notifications
+    incident_notifications = [
         notification
-        for notification in received
+        for notification in notifications
         if notification.incident == incident.id and notification.type in (OPENED, RESOLVED)
     ]
-    for_group = [
+    group_notifications = [
         notification
-        for notification in received
+        for notification in notifications
         if incident.group and notification.group == incident.group
     ]
     # The incident stays open until every region has seen enough good checks.
-    suppressed = truth.suppressed_during(
+    suppression_states = truth.suppressed_during(
         Span(outage.span.start, outage.span.end + truth.tolerance + DELIVERY_DELAY)
     )
     downtimes = [
@@ -56,32 +56,34 @@ def check_outage_notifications(
         if downtime.overlap(outage.span.widened(GROUP_WAIT + DELIVERY_DELAY))
     ]
 
-    if suppressed == {True}:
-        if for_incident:
+    if suppression_states == {True}:
+        if incident_notifications:
             yield "is notified, although it was suppressed"
-    elif not for_incident and not for_group:
+    elif not incident_notifications and not group_notifications:
         if (
             outage.requires_incident
-            and suppressed == {False}
+            and suppression_states == {False}
             and not was_alert_dropped(truth, outage, observations.timelines.get(incident.id, []))
         ):
             yield "is not notified"
-    elif for_group or any(notification.group for notification in for_incident):
+    elif group_notifications or any(notification.group for notification in incident_notifications):
         # A group notification's times span all its members, so only check that the recovery was
         # sent.
-        is_due = suppressed == {False} and incident.group not in observations.open_groups
+        is_due = suppression_states == {False} and incident.group not in observations.open_groups
         if is_due and not any(
-            notification.type == RESOLVED for notification in [*for_incident, *for_group]
+            notification.type == RESOLVED
+            for notification in [*incident_notifications, *group_notifications]
         ):
-            yield "is in a group whose end is not notified"
+            yield "is in a group that sent no recovery notification"
     elif [
-        (notification.type, notification.opening_included) for notification in for_incident
+        (notification.type, notification.opening_included)
+        for notification in incident_notifications
     ] not in VALID_SEQUENCES:
         yield (
-            f"has the notifications {', '.join(notification.type for notification in for_incident)}"
+            f"has the notifications {', '.join(notification.type for notification in incident_notifications)}"
         )
     else:
-        recovery = for_incident[-1]
+        recovery = incident_notifications[-1]
         # Pausing closes an incident immediately. If results are still in transit, the notification
         # can't include the real recovery time.
         is_cut_short = downtimes and re.search(
@@ -112,9 +114,11 @@ def was_alert_dropped(truth: GroundTruth, outage: Outage, timeline: list[str]) -
 
 def was_detected_late(truth: GroundTruth, outage: Outage) -> bool:
     """Returns whether the outage started and ended while the control plane was down."""
-    gap = max(revision.settings.effective_stale_after for revision in truth.log.revisions)
+    max_stale_after = max(
+        revision.settings.effective_stale_after for revision in truth.log.revisions
+    )
     return any(
-        Span(downtime.start + 1, downtime.end - gap).covers(outage.span)
+        Span(downtime.start + 1, downtime.end - max_stale_after).covers(outage.span)
         for downtime in truth.installation.downtimes
     )
 
@@ -124,14 +128,15 @@ def check_no_spurious_notification(truth: GroundTruth, observations: Observation
         tolerance_span = notification.span.widened(truth.tolerance)
         if notification.group or notification.verdict == "unknown":
             continue
-        within = Span(
+        search_span = Span(
             max(tolerance_span.start, truth.span.start),
             min(tolerance_span.end, notification.arrived_at),
         )
         if not any(
-            time_in_state(state, truth.verdicts, within).upper > 0 for state in ("down", "degraded")
+            time_in_state(state, truth.verdicts, search_span).upper > 0
+            for state in ("down", "degraded")
         ):
-            yield f"nothing was wrong for the notification {notification.describe(truth.span.start)}"
+            yield f"no outage explains the notification {notification.describe(truth.span.start)}"
 
 
 def check_no_premature_recovery(truth: GroundTruth, observations: Observations) -> Iterator[str]:
@@ -141,4 +146,4 @@ def check_no_premature_recovery(truth: GroundTruth, observations: Observations) 
             and not notification.group
             and not truth.log.had_success(Span(notification.span.start, notification.arrived_at))
         ):
-            yield f"no good check came before the all-clear {notification.describe(truth.span.start)}"
+            yield f"no check passed before the recovery notification {notification.describe(truth.span.start)}"

@@ -14,13 +14,15 @@ from .history import COMPARED_STATES
 UPTIME_ROUNDING_ERROR = 2e-6
 
 
-def exceeds_tolerance(truth: GroundTruth, expected: Bounds, reported: float) -> bool:
-    """Allows one tolerance per section, because a report covers the whole round."""
-    return expected.error(reported) > truth.tolerance * len(truth.sections()) + lost_seconds(truth)
+def exceeds_tolerance(truth: GroundTruth, expected: Bounds, reported_seconds: float) -> bool:
+    """Multiplies the tolerance by the number of sections, because a report covers them all."""
+    return expected.error(reported_seconds) > truth.tolerance * len(
+        truth.sections()
+    ) + lost_seconds(truth)
 
 
 def lost_seconds(truth: GroundTruth) -> float:
-    """Returns the history that may be lost by deleting the monitor before its backlog arrives."""
+    """Returns the seconds of history that may be missing because the monitor was deleted."""
     if not truth.results_may_be_lost(truth.span):
         return 0.0
     return truth.log.revisions[-1].api_call.end - truth.installation.downtimes[0].start
@@ -40,12 +42,12 @@ def check_state_durations(truth: GroundTruth, observations: Observations) -> Ite
     uptime = observations.report.time.uptime
     for state in COMPARED_STATES:
         expected = time_in_state(state, truth.history, truth.span)
-        reported = seconds[state]
-        if exceeds_tolerance(truth, expected, reported):
-            yield f"the report has {reported:.1f} s {state} instead of {expected}"
-        in_history = sum(section.seconds[state] for section in observations.history)
-        if observations.history and abs(reported - in_history) > CONSISTENCY_TOLERANCE:
-            yield f"the report has {reported:.2f} s {state}, and history {in_history:.2f} s"
+        reported_seconds = seconds[state]
+        if exceeds_tolerance(truth, expected, reported_seconds):
+            yield f"the report has {reported_seconds:.1f} s {state} instead of {expected}"
+        history_seconds = sum(section.seconds[state] for section in observations.history)
+        if observations.history and abs(reported_seconds - history_seconds) > CONSISTENCY_TOLERANCE:
+            yield f"the report has {reported_seconds:.2f} s {state}, and history {history_seconds:.2f} s"
 
     available_seconds = seconds["up"] + seconds["degraded"]
     monitored_seconds = available_seconds + seconds["down"]
@@ -88,19 +90,22 @@ def check_slo_downtime(truth: GroundTruth, observations: Observations) -> Iterat
         yield "the report lacks the monitor's objective"
         return
     expected = time_in_state("down", truth.history, truth.span)
-    reported = observations.report.bad_seconds
-    if exceeds_tolerance(truth, expected, reported):
-        yield f"the objective has {reported:.1f} s of bad time instead of {expected}"
-    if abs(reported - (down := observations.report.time.seconds["down"])) > CONSISTENCY_TOLERANCE:
+    reported_seconds = observations.report.bad_seconds
+    if exceeds_tolerance(truth, expected, reported_seconds):
+        yield f"the objective has {reported_seconds:.1f} s of downtime instead of {expected}"
+    if (
+        abs(reported_seconds - (down_seconds := observations.report.time.seconds["down"]))
+        > CONSISTENCY_TOLERANCE
+    ):
         yield (
-            f"the objective has {reported:.2f} s of bad time, "
-            f"and its monitor was down for {down:.2f} s"
+            f"the objective has {reported_seconds:.2f} s of downtime, "
+            f"and its monitor was down for {down_seconds:.2f} s"
         )
 
 
 def check_paused_slo_not_met(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     if observations.objective == "met" and not truth.log.revisions[-1].settings.enabled:
-        yield "the objective is met, although nobody checks its monitor"
+        yield "the objective is met, although its monitor is paused"
 
 
 def check_emailed_report(truth: GroundTruth, observations: Observations) -> Iterator[str]:
@@ -110,8 +115,8 @@ def check_emailed_report(truth: GroundTruth, observations: Observations) -> Iter
     may_lack_results = truth.installation.downtimes or truth.installation.agent_stops
     for state in COMPARED_STATES:
         expected = time_in_state(state, truth.history, truth.span)
-        reported = observations.emailed_report.seconds[state]
+        reported_seconds = observations.emailed_report.seconds[state]
         if may_lack_results:
             expected = Bounds(0, inf if state == "unknown" else expected.upper)
-        if exceeds_tolerance(truth, expected, reported):
-            yield f"the mailed report has {reported:.1f} s {state} instead of {expected}"
+        if exceeds_tolerance(truth, expected, reported_seconds):
+            yield f"the mailed report has {reported_seconds:.1f} s {state} instead of {expected}"

@@ -21,20 +21,21 @@ def check_uptime_matches_history(truth: GroundTruth, observations: Observations)
     view = observations.page
     if view is None or view.history is None:
         return
-    shown = view.part.uptime
-    recorded = view.history.uptime
-    if shown is None or recorded is None:
-        is_same = shown == recorded
+    page_uptime = view.part.uptime
+    history_uptime = view.history.uptime
+    if page_uptime is None or history_uptime is None:
+        is_same = page_uptime == history_uptime
     else:
         monitored_seconds = sum(view.history.seconds[state] for state in ("up", "degraded", "down"))
         # The page's timestamp is truncated to seconds, so its uptime may cover up to one more
         # second.
-        rounding_allowance = recorded if is_down(truth, view.page.at) else 1 - recorded
+        rounding_allowance = history_uptime if is_down(truth, view.page.at) else 1 - history_uptime
         is_same = (
-            abs(shown - recorded) * monitored_seconds <= CONSISTENCY_TOLERANCE + rounding_allowance
+            abs(page_uptime - history_uptime) * monitored_seconds
+            <= CONSISTENCY_TOLERANCE + rounding_allowance
         )
     if not is_same:
-        yield f"the page shows an uptime of {shown}, and history {recorded}"
+        yield f"the page shows an uptime of {page_uptime}, and history {history_uptime}"
 
 
 def check_current_state(truth: GroundTruth, observations: Observations) -> Iterator[str]:
@@ -46,14 +47,14 @@ def check_current_state(truth: GroundTruth, observations: Observations) -> Itera
         yield "the page is older than the end of the round"
     elif truth.log.deleted:
         if view.page.headline in OPERATIONAL_HEADLINES:
-            yield f"the page says {view.page.headline!r}, although a part has lost its monitor"
+            yield f"the page says {view.page.headline!r}, although the monitor of a component was deleted"
     elif all(track.at(view.page.at) == "up" for track in truth.history):
         if view.part.state != "up":
-            yield f"the part is {view.part.state}, although its monitor is up"
+            yield f"the component is {view.part.state}, although its monitor is up"
         if view.page.headline not in OPERATIONAL_HEADLINES and all(
             part.state == "up" for part in view.page.parts.values()
         ):
-            yield f"the page says {view.page.headline!r}, although all parts are up"
+            yield f"the page says {view.page.headline!r}, although all components are up"
 
 
 def check_up_requires_passing_check(
@@ -64,4 +65,4 @@ def check_up_requires_passing_check(
         and observations.page.part.state == "up"
         and not truth.log.had_success(Span(-inf, observations.page.page.at))
     ):
-        yield "the part is up, although its monitor never was"
+        yield "the component is up, although no check has passed"

@@ -44,7 +44,7 @@ export function withKind(spec: FormValues, kind: Kind): FormValues {
   const fields = SECTIONS.flatMap((section) => section.fields).filter(
     (field) => field.path !== "kind" && appliesToKind(field, kind),
   );
-  const converted = fields.reduce<FormValues>(
+  const convertedSpec = fields.reduce<FormValues>(
     (result, field) => {
       const value = getFieldValue(spec, field);
       const isSupported = [value]
@@ -57,11 +57,11 @@ export function withKind(spec: FormValues, kind: Kind): FormValues {
     },
     { kind },
   );
-  if (spec.interval === defaultInterval(spec.kind)) converted.interval = defaultInterval(kind);
+  if (spec.interval === defaultInterval(spec.kind)) convertedSpec.interval = defaultInterval(kind);
 
   return kind === "flow"
-    ? withValue(converted, FLOW_STEPS_FIELD.path, [FLOW_STEPS_FIELD.steps?.createStep([])])
-    : converted;
+    ? withValue(convertedSpec, FLOW_STEPS_FIELD.path, [FLOW_STEPS_FIELD.steps?.createStep([])])
+    : convertedSpec;
 }
 
 const GENERAL_FIELDS: FieldDefinition[] = [

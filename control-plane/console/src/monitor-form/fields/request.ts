@@ -148,8 +148,10 @@ export const REQUEST_FIELDS: FieldDefinition[] = [
  * Sets a GraphQL field. Removes `http.graphql` once it is empty, because the API would reject it.
  */
 function withGraphql(spec: FormValues, field: string, value: unknown): FormValues {
-  const merged = { ...(valueAt(spec, "http.graphql") ?? {}), [field]: value };
-  const fields = Object.entries(merged).filter(([, entry]) => entry !== undefined && entry !== "");
+  const mergedGraphql = { ...(valueAt(spec, "http.graphql") ?? {}), [field]: value };
+  const fields = Object.entries(mergedGraphql).filter(
+    ([, entry]) => entry !== undefined && entry !== "",
+  );
 
   return withValue(
     spec,
