@@ -43,6 +43,7 @@ jobs:
           - logins
           - notifications
           - packet-loss
+          - pairs
           - partial
           - properties
           - region-faults

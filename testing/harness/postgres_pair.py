@@ -97,7 +97,7 @@ class PostgresPair:
         )
 
     def create_server(self, address: str, program: str, *options: str) -> None:
-        """Initialises a data directory with `program`, and starts a server on it."""
+        """Runs `program` to create a data directory, then starts PostgreSQL at `address`."""
         if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_TIMEOUT) != 0:
             raise HarnessError(f"{program} failed: {(self.directory / 'log').read_text()[-1_000:]}")
         self.start(address)

@@ -26,7 +26,7 @@ export function findApiCalls(nodes) {
 }
 
 /**
- * Returns the object keys and `name` attributes in a file. Fields that are only read don't count.
+ * Returns the fields that a file writes, as object keys or `name` attributes.
  */
 export function findWrittenFields(nodes) {
   return nodes.flatMap((node) => {

@@ -95,6 +95,8 @@ async fn add_incident(
 
     let span = outage.started_at..ended_at;
     let detected_outage = MissedOutage {
+        recorded: None,
+        crash_loop: None,
         spec,
         span,
         worst_evaluation: &outage.worst_evaluation,

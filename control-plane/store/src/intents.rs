@@ -10,7 +10,8 @@ use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
-    MAX_NOTIFICATION_DELAY, PostponedNotification, ProcessedNotification, SuppressionPhase,
+    MAX_NOTIFICATION_DELAY, PendingNotification, PostponedNotification, ProcessedNotification,
+    QueuedNotification, StoredNotification, StoredReason, SuppressionPhase,
 };
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -34,8 +35,27 @@ pub struct Intent {
 pub struct PendingNotificationRow {
     pub intent: Intent,
     /// The reason for the most recent suppression, if any.
-    pub suppression_reason: Option<String>,
+    pub suppression_reason: Option<StoredReason>,
     pub suppression_phase: SuppressionPhase,
+}
+
+impl From<PendingNotificationRow> for QueuedNotification {
+    fn from(row: PendingNotificationRow) -> Self {
+        let PendingNotificationRow { intent, suppression_reason, suppression_phase } = row;
+        let pending = PendingNotification {
+            event_number: intent.event_number,
+            kind: intent.kind,
+            due_at: intent.due_at,
+            is_low_priority: intent.quiet,
+        };
+        Self {
+            incident_id: intent.incident_id,
+            pending,
+            created_at: intent.created_at,
+            suppression_reason,
+            suppression_phase,
+        }
+    }
 }
 
 /// Stores a notification request. Returns `false` if the incident event already has one.
@@ -240,7 +260,7 @@ pub async fn complete(
         json!({
             "incident_id": encode_json_uuid(request.incident_id),
             "event_number": request.event_number,
-            "outcome": request.outcome,
+            "outcome": request.outcome.key(),
         })
     });
     tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await
@@ -265,7 +285,7 @@ pub async fn postpone(
             "incident_id": encode_json_uuid(request.incident_id),
             "event_number": request.event_number,
             "due_at": request.due_at,
-            "reason": request.reason,
+            "reason": request.reason.key(),
             "was_suppressed": request.phase != SuppressionPhase::None,
             "ended_at": request.phase.ended_at(),
         })
@@ -273,7 +293,64 @@ pub async fn postpone(
     tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
-fn pending_notification_from_row(row: &Row) -> Result<PendingNotificationRow, StoreError> {
+/// Returns the incidents' notification requests, including the processed ones, by incident ID.
+pub async fn list_by_incident(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    ids: Vec<IncidentId>,
+) -> Result<BTreeMap<IncidentId, Vec<StoredNotification>>, StoreError> {
+    let mut by_incident: BTreeMap<IncidentId, Vec<StoredNotification>> = BTreeMap::new();
+    if ids.is_empty() {
+        return Ok(by_incident);
+    }
+
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM page_intents
+        WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
+    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
+        let request = QueuedNotification::from(pending_notification_from_row(row)?);
+        let outcome = row.get::<Option<String>>("outcome")?.map(StoredReason::from_key);
+        by_incident
+            .entry(request.incident_id)
+            .or_default()
+            .push(StoredNotification { request, outcome });
+    }
+    Ok(by_incident)
+}
+
+/// Stores the due time, priority and delay of each request, and makes it pending. The caller must
+/// have locked the monitors before loading the requests.
+pub async fn reschedule(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    requests: &[QueuedNotification],
+) -> Result<(), StoreError> {
+    if requests.is_empty() {
+        return Ok(());
+    }
+
+    let sql = crate::with_rows_sql!(tx, "$2",
+        [incident_id uuid, event_number bigint, due_at bigint, quiet boolean, reason text],
+        "UPDATE page_intents SET due_at = l.due_at, quiet = l.quiet, hold_reason = l.reason,
+            settled_at = NULL, outcome = NULL
+        FROM listed l WHERE page_intents.organisation_id = $1
+            AND page_intents.incident_id = l.incident_id
+            AND page_intents.event_number = l.event_number",
+        hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
+    let rows = requests.iter().map(|request| {
+        json!({
+            "incident_id": encode_json_uuid(request.incident_id),
+            "event_number": request.pending.event_number,
+            "due_at": request.pending.due_at,
+            "quiet": request.pending.is_low_priority,
+            "reason": request.suppression_reason.as_ref().map(StoredReason::key),
+        })
+    });
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
+}
+
+pub(crate) fn pending_notification_from_row(
+    row: &Row,
+) -> Result<PendingNotificationRow, StoreError> {
     let suppression_phase = match (row.get("was_suppressed")?, row.get("suppression_ended_at")?) {
         (false, _) => SuppressionPhase::None,
         (true, None) => SuppressionPhase::Active,
@@ -282,7 +359,7 @@ fn pending_notification_from_row(row: &Row) -> Result<PendingNotificationRow, St
     Ok(PendingNotificationRow {
         suppression_phase,
         intent: intent_from_row(row)?,
-        suppression_reason: row.get("hold_reason")?,
+        suppression_reason: row.get::<Option<String>>("hold_reason")?.map(StoredReason::from_key),
     })
 }
 

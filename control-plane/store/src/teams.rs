@@ -79,8 +79,8 @@ pub async fn for_actor(
 pub async fn find_restricted_actors(
     tx: &mut Tx,
     organisation: OrganisationId,
-    ids: BTreeSet<UserId>,
-) -> Result<BTreeSet<UserId>, StoreError> {
+    ids: BTreeSet<ActorId>,
+) -> Result<BTreeSet<ActorId>, StoreError> {
     const SQL: &str = "SELECT id FROM users WHERE organisation_id = $1 AND id = $2 AND role = $3
         UNION ALL SELECT t.id FROM api_tokens t
             LEFT JOIN users u ON u.organisation_id = t.organisation_id AND u.id = t.person_id

@@ -151,7 +151,7 @@ await viewerPage.getByText("Go to Incidents").waitFor();
 await auditBothViewports(viewerPage, "shortcuts");
 await viewerPage.keyboard.press("Escape");
 
-// Whatever the sort order, either the first or the last silence is on the second page.
+// Search must find silences beyond the first page, so try both ends of the list.
 for (let number = 0; number <= PAGE_SIZE; number += 1)
   await callApi("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
 await openSearch(viewerPage, "rack 0 moves");

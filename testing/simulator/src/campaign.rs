@@ -4,6 +4,7 @@ use crate::command::{CommandError, simulate};
 use crate::generate::{scenario, shrink};
 use crate::reference::CheckCoverage;
 use crate::report::Report;
+use crate::scenario::{Scenario, ScenarioError};
 use crate::world::OverloadStats;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -155,8 +156,38 @@ impl std::fmt::Display for Summary {
     }
 }
 
+/// Selects the kind of scenario that a seed generates, and how it is verified.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    Single,
+    /// The scenario runs with and without its interruptions.
+    Paired,
+}
+
+impl Mode {
+    pub fn new(is_paired: bool) -> Self {
+        if is_paired { Self::Paired } else { Self::Single }
+    }
+
+    /// Generates the scenario for `seed`.
+    pub fn scenario(self, seed: u64) -> Result<Scenario, ScenarioError> {
+        match self {
+            Self::Single => scenario(seed),
+            Self::Paired => crate::generate::interrupted_scenario(seed),
+        }
+    }
+
+    /// Runs a scenario and verifies it.
+    pub fn simulate(self, scenario: &Scenario, seed: u64) -> Report {
+        match self {
+            Self::Single => simulate(scenario, seed),
+            Self::Paired => crate::pairs::simulate_pair(scenario, seed),
+        }
+    }
+}
+
 /// Runs the scenarios for `count` consecutive seeds, starting at `first_seed`.
-pub fn run(first_seed: u64, count: u64) -> Summary {
+pub fn run(mode: Mode, first_seed: u64, count: u64) -> Summary {
     let next_seed = AtomicU64::new(first_seed);
     let summary = Mutex::new(Summary::default());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -169,7 +200,7 @@ pub fn run(first_seed: u64, count: u64) -> Summary {
                     if seed >= first_seed.saturating_add(count) {
                         return;
                     }
-                    let report = run_seed(seed);
+                    let report = run_seed(mode, seed);
                     let mut summary = match summary.lock() {
                         Ok(summary) => summary,
                         Err(poisoned) => poisoned.into_inner(),
@@ -192,9 +223,9 @@ pub fn run(first_seed: u64, count: u64) -> Summary {
 }
 
 /// Runs one seed, catching any panic so that it doesn't affect other seeds.
-fn run_seed(seed: u64) -> Result<Report, String> {
-    let generated_scenario = scenario(seed).map_err(|error| error.to_string())?;
-    let run = std::panic::AssertUnwindSafe(|| simulate(&generated_scenario, seed));
+fn run_seed(mode: Mode, seed: u64) -> Result<Report, String> {
+    let generated_scenario = mode.scenario(seed).map_err(|error| error.to_string())?;
+    let run = std::panic::AssertUnwindSafe(|| mode.simulate(&generated_scenario, seed));
     std::panic::catch_unwind(run).map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
@@ -203,16 +234,17 @@ fn run_seed(seed: u64) -> Result<Report, String> {
 }
 
 /// Minimises the scenario of a failing seed and writes it to `dir`.
-pub fn save_failing_scenario(seed: u64, dir: &Path) -> Result<PathBuf, CommandError> {
+pub fn save_failing_scenario(mode: Mode, seed: u64, dir: &Path) -> Result<PathBuf, CommandError> {
     let path = dir.join(format!("seed-{seed}.toml"));
     let name = path.display().to_string();
     let to_error = |source| CommandError::File { path: name.clone(), source };
-    let generated_scenario =
-        scenario(seed).map_err(|source| CommandError::Scenario { path: name.clone(), source })?;
+    let generated_scenario = mode
+        .scenario(seed)
+        .map_err(|source| CommandError::Scenario { path: name.clone(), source })?;
 
     // A scenario that panics is saved without being minimised.
-    let text = match run_seed(seed) {
-        Ok(_) => shrink(&generated_scenario, seed).to_toml(),
+    let text = match run_seed(mode, seed) {
+        Ok(_) => shrink(mode, &generated_scenario, seed).to_toml(),
         Err(_) => generated_scenario.to_toml(),
     };
 

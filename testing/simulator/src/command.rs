@@ -3,15 +3,12 @@
 //! The exit code is 0 on success, 1 if an invariant or expectation is violated, 2 for invalid
 //! arguments or an invalid scenario, and 3 if a file can't be read or written.
 
-use crate::campaign;
-use crate::compare;
-use crate::generate;
+use crate::campaign::{self, Mode};
 use crate::limits::MAX_FILE_BYTES;
-use crate::notifications;
-use crate::partial;
 use crate::report::{self, Report};
 use crate::scenario::{self, Scenario, ScenarioError};
 use crate::world::{Options, World};
+use crate::{compare, notifications, partial};
 use clap::{Parser, Subcommand};
 use hyperverge_protocol::problem::FieldProblem;
 use std::io::{self, Read, Write};
@@ -35,6 +32,9 @@ enum Command {
         /// Random seed. Defaults to `seed` in the file, or 1.
         #[arg(long)]
         seed: Option<u64>,
+        /// Compare the run with one without its interruptions.
+        #[arg(long)]
+        paired: bool,
         /// Print JSON instead of a table.
         #[arg(long)]
         json: bool,
@@ -56,6 +56,9 @@ enum Command {
         /// Write a minimised version of each failing scenario to this directory.
         #[arg(long)]
         keep: Option<PathBuf>,
+        /// Run each scenario with and without interruptions, and compare the outcomes.
+        #[arg(long)]
+        paired: bool,
         /// Print the scenario for the first seed without running it.
         #[arg(long)]
         show: bool,
@@ -133,9 +136,9 @@ impl Arguments {
     /// Runs the command, writing its output to `out`.
     pub fn run(self, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
         match self.command {
-            Command::Run { scenario, seed, json } => {
+            Command::Run { scenario, seed, json, paired } => {
                 let scenario = load(&scenario)?;
-                let report = simulate(&scenario, seed.unwrap_or(scenario.seed));
+                let report = Mode::new(paired).simulate(&scenario, seed.unwrap_or(scenario.seed));
                 print_report(&report, json, out)
             }
             Command::Check { scenarios } => {
@@ -148,15 +151,15 @@ impl Arguments {
                 }
                 Ok(CommandOutcome::Passed)
             }
-            Command::Seeds { from, show: true, .. } => {
-                let generated_scenario = generate::scenario(from).map_err(|source| {
+            Command::Seeds { from, show: true, paired, .. } => {
+                let generated_scenario = Mode::new(paired).scenario(from).map_err(|source| {
                     CommandError::Scenario { path: format!("seed {from}"), source }
                 })?;
                 write!(out, "{}", generated_scenario.to_toml())?;
                 Ok(CommandOutcome::Passed)
             }
-            Command::Seeds { count, from, keep, .. } => {
-                run_seeds(count, from, keep.as_deref(), out)
+            Command::Seeds { count, from, keep, paired, .. } => {
+                run_seeds(Mode::new(paired), count, from, keep.as_deref(), out)
             }
             Command::Notifications { scenarios, into } => {
                 std::fs::create_dir_all(&into).map_err(|source| CommandError::File {
@@ -202,16 +205,17 @@ impl Arguments {
 }
 
 fn run_seeds(
+    mode: Mode,
     count: u64,
     first_seed: u64,
     save_dir: Option<&Path>,
     out: &mut impl Write,
 ) -> Result<CommandOutcome, CommandError> {
-    let summary = campaign::run(first_seed, count);
+    let summary = campaign::run(mode, first_seed, count);
     write!(out, "{summary}")?;
     for (seed, _) in &summary.failed_seeds {
         if let Some(dir) = save_dir {
-            writeln!(out, "kept {}", campaign::save_failing_scenario(*seed, dir)?.display())?;
+            writeln!(out, "kept {}", campaign::save_failing_scenario(mode, *seed, dir)?.display())?;
         }
     }
     Ok(if summary.failed_seeds.is_empty() {

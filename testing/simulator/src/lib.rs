@@ -14,6 +14,7 @@
 //! | [`mod@reference`] | Invariant checks |
 //! | [`rule`], [`rules`] | An interface for alternative alerting rules, and models of other systems' rules |
 //! | [`compare`] | Compares HyperVerge with those rules on labelled faults |
+//! | [`pairs`] | Compares runs with and without interruptions |
 //! | [`report`] | Output formatting |
 //! | [`generate`], [`campaign`] | Generates scenarios from seeds and runs them in bulk |
 //!
@@ -27,6 +28,7 @@ pub mod control;
 pub mod generate;
 pub mod limits;
 pub mod notifications;
+pub mod pairs;
 pub mod partial;
 pub mod random;
 pub mod reference;

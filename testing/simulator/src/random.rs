@@ -15,8 +15,8 @@ use uuid::Uuid;
 pub enum Stream {
     /// Used for generated names and the time offsets of check schedules.
     World = 1,
-    /// Used for check outcomes.
-    Probes = 2,
+    /// Used for the delays between connection attempts.
+    Reconnections = 2,
     /// Used for message arrival times.
     Links = 3,
     /// Used for transaction durations and replica selection.
@@ -25,6 +25,8 @@ pub enum Stream {
     Scenarios = 5,
     /// Used to generate operator actions, overload limits and on-call situations.
     Operations = 6,
+    /// Used to generate the scenarios of paired runs.
+    Pairs = 7,
 }
 
 /// A seeded random number generator for one stream.
@@ -37,6 +39,14 @@ impl Random {
         let mut generator = ChaCha8Rng::seed_from_u64(seed);
         generator.set_stream(stream as u64);
         Self(generator)
+    }
+
+    /// Creates the generator for one check, so that its outcome doesn't depend on other events.
+    pub fn for_check(seed: u64, monitor: usize, region: usize, due_at: i64) -> Self {
+        let words = [seed, monitor as u64, region as u64, due_at.cast_unsigned()];
+        let mut key = [0; 32];
+        key.copy_from_slice(words.map(u64::to_le_bytes).as_flattened());
+        Self(ChaCha8Rng::from_seed(key))
     }
 
     /// Returns a random number in `min..=max`.

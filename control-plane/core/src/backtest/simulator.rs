@@ -214,12 +214,8 @@ impl IncidentSimulator {
             notified_by_region: false,
             predates_upgrade: false,
             detected_late: false,
-            awaits_related_outages: false,
-            awaits_start_time: false,
-            is_recovering: false,
+            decision: Default::default(),
             has_waited_for_group: false,
-            was_fully_suppressed: false,
-            predates_suppression: false,
             severity: None,
             notify_at: (self.notify_after > TimeDelta::ZERO
                 && incident.state.details.crash_loop.is_none())

@@ -1,6 +1,7 @@
 //! Computes a monitor's verdict and incident change from its regions' reports.
 
 use super::backlog::is_catching_up;
+use super::missing_data::wait_started_at;
 use super::restart::{is_awaiting_restarted_region, keeps_state_after_edit, was_recently_edited};
 use super::state::next_state;
 use super::{
@@ -13,7 +14,8 @@ use crate::correlation::{
 };
 use crate::failure_rate::RecentChecks;
 use crate::incident::{
-    Criteria, EventKind, Finding, Input, OpenIncident, Plan, PreviousState, plan, recovered_at,
+    Criteria, EventKind, Finding, Input, OpenIncident, OutagePhase, Plan, PreviousState, plan,
+    recovered_at,
 };
 use crate::time::{TimeDelta, Timestamp};
 
@@ -113,13 +115,11 @@ fn planner_input(
     evaluation: Evaluation,
     group_wait: TimeDelta,
 ) -> Input {
-    let MonitorSnapshot { monitor, state, incident, results_delayed_until } = snapshot;
+    let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
     // Require both the new and the previous verdict to be unknown. A new verdict's start time may
     // be backdated, which makes it look older than it is.
     let is_still_unknown =
         (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
-    let missing_since =
-        results_delayed_until.map_or(new_state.since, |until| until.max(new_state.since));
     let revoked_regions = monitor
         .regions
         .iter()
@@ -133,7 +133,9 @@ fn planner_input(
         .or_else(|| needs_criteria.then(|| Criteria::from_spec(&monitor.spec)));
 
     Input {
-        unknown_since: is_still_unknown.then(|| monitor.results_missing_since(missing_since)),
+        unknown_since: is_still_unknown
+            .then(|| wait_started_at(snapshot, &evaluation, new_state.since))
+            .flatten(),
         open_incident: incident.clone(),
         transitions: new_state.turns.clone(),
         settle_until: new_state.settle_until,
@@ -165,12 +167,25 @@ fn record_recovery(
     let all_regions_have_data = input.evaluation.no_data == 0;
     let is_time_unknown =
         changes.recovered_at == Some(now) && !reports.is_empty() && all_regions_have_data;
-    // A region without data may have observed the recovery first, and report it later.
     let is_uncertain = |open_incident: &OpenIncident| {
-        is_time_unknown || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
+        // A region without data may have observed the recovery first, and report it later. So may
+        // the last region to confirm it.
+        let was_overtaken = open_incident.verdict != Verdict::Down
+            && open_incident
+                .last_recovery(&input.evaluation)
+                .is_some_and(|at| Some(at) < changes.recovered_at);
+        // The history may show that the only failing region's agent was unreliable.
+        let may_be_distrusted = open_incident.phase == OutagePhase::Suppressed
+            && input.evaluation.quorum == 1
+            && input.evaluation.voting_regions > 1;
+        is_time_unknown
+            || was_overtaken
+            || may_be_distrusted
+            || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
     };
-    changes.is_recovery_uncertain =
-        outage.is_some_and(is_uncertain) || was_recently_edited(monitor, now);
+    changes.is_recovery_uncertain = outage.is_some_and(is_uncertain)
+        || incident.as_ref().is_some_and(OpenIncident::is_failure_rate)
+        || was_recently_edited(monitor, now);
     changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {
         open_incident.has_open_warning
             || (open_incident.is_outage() && input.evaluation.scope.is_some())

@@ -16,6 +16,7 @@ mod confirm;
 mod count;
 mod evaluate;
 mod extra_checks;
+mod missing_data;
 mod ongoing;
 mod outage_size;
 mod recheck;
@@ -86,6 +87,11 @@ pub struct MonitorState {
 }
 
 impl MonitorState {
+    /// Returns a time since which the monitor has had no outage, if one is known.
+    pub fn outage_free_since(&self) -> Option<Timestamp> {
+        self.recovered_at.or((self.verdict == Verdict::Up).then_some(self.since))
+    }
+
     /// Returns `true` if the monitor is up, and neither a successful check nor the passage of time
     /// can change its state.
     pub fn is_steady(&self) -> bool {

@@ -80,7 +80,12 @@ impl MonitorWithRegions {
             failed_at: failure_times.last().copied().flatten(),
             passed_at: recovering_regions
                 .filter_map(|region| region.row.as_ref()?.observed_at)
-                .max(),
+                .max()
+                // An unconfirmed outage stays open after its last failing region has recovered.
+                .or_else(|| {
+                    self.last_healthy_at(now)
+                        .filter(|_| rows.is_empty() && evaluation.verdict == Verdict::Unknown)
+                }),
             fresh_check_at: None,
         }
     }

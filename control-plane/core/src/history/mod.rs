@@ -172,6 +172,10 @@ pub struct DistrustPeriod {
 }
 
 impl DistrustPeriod {
+    pub(crate) fn covers(&self, agent_id: &str, at: Timestamp) -> bool {
+        self.agent_id == agent_id && self.from <= at && self.until.is_none_or(|until| until > at)
+    }
+
     /// Returns `true` if the period ended after `since` and no later than `now`.
     fn ended_between(&self, since: Timestamp, now: Timestamp) -> bool {
         self.until.is_some_and(|until| since < until && until <= now)
@@ -234,18 +238,18 @@ impl History {
     }
 
     /// Returns the assignment that was active in the given region at `now`.
-    fn assignment_at(&self, region_id: RegionId, now: Timestamp) -> Option<&PastAssignment> {
+    pub(crate) fn assignment_at(
+        &self,
+        region_id: RegionId,
+        now: Timestamp,
+    ) -> Option<&PastAssignment> {
         self.assignments
             .iter()
             .rfind(|assignment| assignment.region_id == region_id && assignment.is_active_at(now))
     }
 
-    fn is_distrusted(&self, agent_id: &str, now: Timestamp) -> bool {
-        self.distrust_periods.iter().any(|period| {
-            period.agent_id == agent_id
-                && period.from <= now
-                && period.until.is_none_or(|until| until > now)
-        })
+    pub(crate) fn is_distrusted(&self, agent_id: &str, now: Timestamp) -> bool {
+        self.distrust_periods.iter().any(|period| period.covers(agent_id, now))
     }
 
     /// Returns the sorted times at which something other than a report could change the verdict.

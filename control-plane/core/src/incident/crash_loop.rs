@@ -9,6 +9,7 @@ use super::{Input, OpenIncident};
 use crate::correlation::Verdict;
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
+use std::ops::Range;
 
 /// Length of the window in which outages add up, as a multiple of `notify_after`.
 const WINDOW_PERIODS: i64 = 3;
@@ -25,6 +26,30 @@ pub struct CrashLoop {
     pub downtime: TimeDelta,
     #[serde(rename = "window_ms")]
     pub window: TimeDelta,
+}
+
+impl CrashLoop {
+    /// Returns the crash loop if the last of the recorded `outages` completes one.
+    pub fn from_history(outages: &[Range<Timestamp>], notify_after: TimeDelta) -> Option<Self> {
+        let is_short =
+            |outage: &&Range<Timestamp>| is_short(outage.end - outage.start, notify_after);
+        let window = notify_after.saturating_mul(WINDOW_PERIODS);
+        let window_start = outages.last()?.end - window;
+        let downtime = outages
+            .iter()
+            .rev()
+            .take_while(is_short)
+            .map(|outage| (outage.end - outage.start.max(window_start)).max(TimeDelta::ZERO))
+            .fold(TimeDelta::ZERO, |total, downtime| total + downtime);
+        (downtime.saturating_mul(2) > window).then_some(Self { downtime, window })
+    }
+}
+
+/// Returns `true` if an outage is too short to alert on its own.
+fn is_short(downtime: TimeDelta, notify_after: TimeDelta) -> bool {
+    // One outage must never cover half of the window on its own.
+    downtime - notify_after < FRESH_CHECK_MARGIN
+        && downtime.saturating_mul(2) < notify_after.saturating_mul(WINDOW_PERIODS)
 }
 
 /// Returns the crash loop if the current outage and the recent short outages together cover more
@@ -87,10 +112,7 @@ fn ended_outage(input: &Input, notify_after: TimeDelta, now: Timestamp) -> Optio
     let ended_at = evaluation.verdict_ended_at(Verdict::Down).filter(|at| *at > previous.since);
     let ended_at = ended_at.unwrap_or(now).min(now);
     let downtime = ended_at - previous.since;
-    // One outage must never cover half of the window on its own.
-    let is_short = downtime - notify_after < FRESH_CHECK_MARGIN
-        && downtime.saturating_mul(2) < notify_after.saturating_mul(WINDOW_PERIODS);
-    (downtime.is_positive() && is_short).then_some(Transition {
+    (downtime.is_positive() && is_short(downtime, notify_after)).then_some(Transition {
         at: ended_at,
         is_outage: false,
         downtime: Some(downtime),

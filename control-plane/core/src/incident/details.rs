@@ -3,6 +3,7 @@
 use super::{CrashLoop, Criteria, DetectionDelay, Realert, Relapse};
 use crate::ids::{ChannelId, SuppressionId};
 use crate::recovery::{FailedRegion, StoredResolution};
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -67,9 +68,27 @@ pub struct Details {
     /// Why the incident was reported late.
     #[serde(skip_serializing_if = "is_default")]
     pub delay: Option<DetectionDelay>,
+    /// What the verdict history shows about an outage that ended without an alert.
+    #[serde(skip_serializing_if = "is_default")]
+    pub recorded: Option<RecordedOutage>,
     /// The delivery error of a failing channel.
     #[serde(skip_serializing_if = "is_default")]
     pub delivery_error: Option<String>,
+}
+
+/// The facts from the verdict history that decide whether a past outage alerts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RecordedOutage {
+    Confirmed {
+        /// Enough regions to reach the quorum each failed a check at or after this time.
+        last_failed_at: Timestamp,
+        /// The alert delay that applied during the outage.
+        #[serde(rename = "notify_after_ms")]
+        notify_after: TimeDelta,
+    },
+    /// There is no outage without the results of an unreliable agent.
+    Distrusted,
 }
 
 /// A failure that reached the quorum, or only fell short because some regions had no data.

@@ -24,6 +24,16 @@ impl OpenIncident {
             .map_or_else(currently_failing_regions, |failure| failure.regions.clone())
     }
 
+    /// Returns when the last of the failed or slow regions recovered.
+    pub(crate) fn last_recovery(&self, evaluation: &Evaluation) -> Option<Timestamp> {
+        let failed_region_names: BTreeSet<&str> =
+            failing_regions(&self.regions).map(|(name, _)| name).collect();
+        let recovered_regions = evaluation
+            .regions_in(RegionState::Up)
+            .filter(|view| failed_region_names.contains(&*view.region));
+        recovered_regions.filter_map(|region| region.since).max()
+    }
+
     /// Returns proof that a region that failed has recovered, if there is any.
     pub fn recovery_proof(&self, evaluation: &Evaluation) -> Option<Proof> {
         Proof::from_regions(&self.failed_regions(), &evaluation.regions)
@@ -195,7 +205,7 @@ pub fn recovered_at(input: &Input, now: Timestamp) -> Timestamp {
     let is_local = Finding::from_stored(open_incident.verdict, open_incident.scope)
         == Finding::Local
         && !open_incident.is_outage();
-    let last_region_recovery = last_recovery(open_incident, &input.evaluation).filter(|_| is_local);
+    let last_region_recovery = open_incident.last_recovery(&input.evaluation).filter(|_| is_local);
     let up_since = last_region_recovery.or(input.evaluation.since);
     let observed_recovery_at =
         recovery_before_opening(open_incident, &input.evaluation).or(stable_since).or(up_since);
@@ -217,22 +227,12 @@ pub(super) fn recovery_before_opening(
     let is_low_priority = !open_incident.is_alerting()
         && !open_incident.is_flapping
         && open_incident.max_down_scope.is_none();
-    let ended_at = last_recovery(open_incident, evaluation);
+    let ended_at = open_incident.last_recovery(evaluation);
     ended_at.filter(|at| {
         is_low_priority
             && *at > open_incident.started_at
             && open_incident.opened_at - *at > LATE_RESULT_THRESHOLD
     })
-}
-
-/// Returns when the last of the failed or slow regions recovered.
-fn last_recovery(open_incident: &OpenIncident, evaluation: &Evaluation) -> Option<Timestamp> {
-    let failed_region_names: BTreeSet<&str> =
-        failing_regions(&open_incident.regions).map(|(name, _)| name).collect();
-    let recovered_regions = evaluation
-        .regions_in(RegionState::Up)
-        .filter(|view| failed_region_names.contains(&*view.region));
-    recovered_regions.filter_map(|region| region.since).max()
 }
 
 /// Closes the incident of the monitor called `name`, because the monitor was deleted, disabled or

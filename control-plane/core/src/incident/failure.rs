@@ -157,7 +157,13 @@ fn updated_start(
         Finding::from_stored(open_incident.verdict, open_incident.scope) == Finding::Unconfirmed;
     let resets_start = match finding {
         _ if was_unconfirmed => false,
-        Finding::Unconfirmed if is_first_outage => return unconfirmed_start(input, started_at),
+        Finding::Unconfirmed if is_first_outage => {
+            // The incident may have been about missing data until now.
+            return unconfirmed_start(
+                input,
+                input.evaluation.first_down_at().map_or(started_at, |at| at.max(started_at)),
+            );
+        }
         // A settling incident still shows the monitor as down if its regions recovered together.
         Finding::Down if input.settle_until.is_some() => is_first_outage,
         Finding::Down => is_first_outage && reaches_quorum(open_incident, &input.evaluation),

@@ -1,9 +1,11 @@
 //! Opens and resolves incidents for outages and recoveries that only appear in the verdict history.
 
 use super::ending::resolve;
-use super::sentence;
-use super::{Change, Details, Input, OpenIncident, OutagePhase, flap, plan};
-use crate::correlation::Evaluation;
+use super::{
+    Change, CrashLoop, Details, Input, OpenIncident, OutagePhase, RecordedOutage,
+    UNCONFIRMED_AFTER, flap, plan, sentence,
+};
+use crate::correlation::{Evaluation, Verdict};
 use crate::recovery::{IncidentCloseReason, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
@@ -48,6 +50,8 @@ pub struct MissedOutage<'a> {
     /// too short to change the monitor's state when it happened.
     pub delay: Option<DetectionDelay>,
     pub outcome: ResolutionOutcome,
+    pub recorded: Option<RecordedOutage>,
+    pub crash_loop: Option<CrashLoop>,
 }
 
 /// Opens an incident for an outage found in the verdict history. Returns the planner input along
@@ -61,6 +65,8 @@ pub fn open_retroactively(
 ) -> Option<(Input, Change)> {
     let input = Input {
         flap: flap::FlapRule::default(),
+        unknown_since: (worst_evaluation.verdict == Verdict::Unknown)
+            .then(|| started_at.min(now - UNCONFIRMED_AFTER)),
         ..Input::new(spec, worst_evaluation.clone(), group_wait)
     };
     let mut opening_change = plan(&input, now).change?;
@@ -94,7 +100,8 @@ pub fn backfill_incident(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Option<(Input, Change, Change)> {
-    let &MissedOutage { spec, ref span, worst_evaluation, delay, outcome } = outage;
+    let &MissedOutage { spec, ref span, worst_evaluation, delay, outcome, recorded, crash_loop } =
+        outage;
     let (input, mut opening_change) =
         open_retroactively(spec, worst_evaluation, span.start, group_wait, now)?;
     if delay.is_none() {
@@ -106,12 +113,13 @@ pub fn backfill_incident(
     let open_incident = OpenIncident {
         cause: opening_change.cause.clone(),
         regions: opening_change.regions.clone(),
-        details: opening_change.details().clone(),
+        details: Details { recorded, crash_loop, ..opening_change.details().clone() },
         phase: OutagePhase::new(false, opening_change.intent.map(|_| false)),
         ..OpenIncident::new(opening_change.verdict, opening_change.scope, span.start, now)
     };
 
-    let note = sentence::unconfirmed_note(worst_evaluation);
+    let mut note = sentence::unconfirmed_note(worst_evaluation);
+    note.extend(crash_loop.map(sentence::crash_loop_note));
     let (summary, details) =
         describe_resolution(spec, &open_incident, span.end, outcome, &note, delay);
     let reason =

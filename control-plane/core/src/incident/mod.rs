@@ -72,7 +72,7 @@ pub use condition::{Condition, Failure, NotifyPolicy, Resolution};
 pub use correction::{CorrectedSpan, confirm_late, correct_span};
 pub use crash_loop::CrashLoop;
 pub use criteria::Criteria;
-pub use details::{Details, FailureRule, QuorumFailure, RecoveryText};
+pub use details::{Details, FailureRule, QuorumFailure, RecordedOutage, RecoveryText};
 pub use ending::{close_unrecovered, recovered_at};
 pub use finding::{Finding, NO_DATA_AFTER, UNCONFIRMED_AFTER};
 pub use late::{
@@ -173,7 +173,7 @@ pub struct Input {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "wait_ended_by")]
     pub settle_skipped_by: Option<String>,
-    /// When the verdict became unknown, counting only time in which results were expected.
+    /// When the wait for an alert about an unknown verdict started (see `evaluation/missing_data.rs`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<Timestamp>,
     /// When the incident's outage ended, if it had an outage that has ended.

@@ -2,9 +2,10 @@
 
 use super::{Announcement, Details, Finding, IncidentState, LatencySubject, Track};
 use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Scope, Verdict};
-use crate::ids::{GroupId, IncidentId, MonitorId, UserId};
+use crate::ids::{ActorId, GroupId, IncidentId, MonitorId};
 use crate::notification::route::IncidentAttributes;
 use crate::notification::{NoticeRegion, summarise_cause};
+use crate::overload::is_late;
 use crate::recovery::{FailedRegion, Proof};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
@@ -39,7 +40,7 @@ pub struct Incident {
     /// When the checks show that the failure ended, if known. Only set for resolved incidents.
     pub recovered_at: Option<Timestamp>,
     pub acknowledged_at: Option<Timestamp>,
-    pub acknowledged_by: Option<UserId>,
+    pub acknowledged_by: Option<ActorId>,
     /// The name entered by someone who acknowledged the incident through a notification link.
     pub acknowledged_as: Option<String>,
     /// Sequence number of the latest timeline event.
@@ -82,6 +83,18 @@ impl Incident {
     /// Returns when the incident ended, or `None` if it is still open.
     pub fn ended_at(&self) -> Option<Timestamp> {
         self.recovered_at.or(self.resolved_at)
+    }
+
+    /// Returns `true` if a resolved incident's duration may still change. The monitor's agents have
+    /// reported up to `complete_through`, and its history lacks the late results since `late_from`.
+    pub fn is_duration_uncertain(
+        &self,
+        complete_through: Timestamp,
+        late_from: Option<Timestamp>,
+        now: Timestamp,
+    ) -> bool {
+        let missing_from = is_late(complete_through, now).then_some(complete_through);
+        missing_from.into_iter().chain(late_from).any(|from| Some(from) < self.ended_at())
     }
 
     /// Returns `true` if the incident affects status page visitors, because it is or was a full or

@@ -267,6 +267,11 @@ fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
         notes.push("This incident ended before an alert could be delivered to you.".to_owned());
     }
 
+    if notice.is_duration_uncertain() && notice.digest.is_none() {
+        notes.push(
+            "The duration is an estimate, because some check results are delayed.".to_owned(),
+        );
+    }
     if notice.realert.is_new && notice.digest.is_none() {
         notes.push(
             "The monitor recovered briefly but is down again. Please acknowledge this new alert."

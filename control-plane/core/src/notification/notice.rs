@@ -32,6 +32,12 @@ pub enum NoticeKind {
 pub struct UnknownNoticeKind(pub String);
 
 impl Notice {
+    /// Returns `true` if the notification reports a recovery whose time may still be corrected.
+    pub fn is_duration_uncertain(&self) -> bool {
+        self.kind == NoticeKind::Resolved
+            && self.end.as_ref().is_some_and(|end| end.is_recovery() && end.is_duration_uncertain)
+    }
+
     /// Returns how the incident ended, if this is a resolution notice. A group only counts as
     /// recovered if all of its members recovered.
     pub fn resolution(&self) -> Option<&NoticeEnd> {
@@ -245,6 +251,10 @@ pub struct NoticeEnd {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "late")]
     pub delay_reason: Option<String>,
+    /// Whether results that haven't been processed yet may change the duration.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(rename = "duration_uncertain")]
+    pub is_duration_uncertain: bool,
 }
 
 impl NoticeEnd {
@@ -264,7 +274,12 @@ impl NoticeEnd {
 impl From<StoredResolution> for NoticeEnd {
     fn from(resolution: StoredResolution) -> Self {
         let reason = resolution.reason.map(|reason| reason.to_string());
-        Self { kind: resolution.kind.to_string(), reason, delay_reason: None }
+        Self {
+            kind: resolution.kind.to_string(),
+            reason,
+            delay_reason: None,
+            is_duration_uncertain: false,
+        }
     }
 }
 

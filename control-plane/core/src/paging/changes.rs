@@ -1,6 +1,6 @@
 //! The database changes that result from a paging plan.
 
-use super::{Plan, StoredGroup, SuppressionPhase, SuppressionReason};
+use super::{Plan, StoredGroup, StoredReason, SuppressionPhase, SuppressionReason};
 use crate::correlation::ExtraCheck;
 use crate::ids::{GroupId, IncidentId};
 use crate::incident::Announcement;
@@ -72,8 +72,7 @@ impl TimelineNote {
 pub struct ProcessedNotification {
     pub incident_id: IncidentId,
     pub event_number: i64,
-    /// What happened to the notification, in its stored form (see [`super::StoredReason`]).
-    pub outcome: String,
+    pub outcome: StoredReason,
     pub settlement: Settlement,
 }
 
@@ -108,8 +107,7 @@ pub struct PostponedNotification {
     pub event_number: i64,
     pub due_at: Timestamp,
     pub phase: SuppressionPhase,
-    /// The reason for the postponement, in its stored form.
-    pub reason: String,
+    pub reason: StoredReason,
 }
 
 /// A notification that is suppressed or delayed.

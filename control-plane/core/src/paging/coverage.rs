@@ -1,84 +1,123 @@
-//! Compares an outage that has ended with the silences and maintenance windows of its time.
+//! Finds the periods in which an incident's alert was suppressed.
 //!
 //! When results are late, the suppressions that are active now say little about the outage: a
 //! window may have ended since, or may have started only after the alert should have been sent.
 
-use super::{MonitorFacts, PagingSnapshot, QueuedNotification};
-use crate::correlation::{FAILURE_RATE, Verdict};
-use crate::ids::IncidentId;
-use crate::incident::Incident;
-use crate::notification::NoticeKind;
+use super::outage_suppresses;
+use super::parents::{PARENT_WAIT_TIMEOUT, RECONNECT_GRACE_PERIOD};
+use crate::correlation::{Scope, Verdict};
+use crate::ids::{IncidentId, MonitorId};
+use crate::incident::{Incident, recovery_window, severity};
+use crate::people::teams::TEAM_LABEL;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use std::collections::BTreeSet;
+use crate::uptime::VerdictChange;
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
 
-impl PagingSnapshot {
-    /// Returns `true` if the incident's failure ended before an outage alert was sent. Only such
-    /// incidents need [`Self::suppressed_periods`].
-    pub fn ended_without_alert(&self, incident: &Incident) -> bool {
-        let is_passing =
-            |monitor: &MonitorFacts| matches!(monitor.verdict, Verdict::Up | Verdict::Degraded);
-        !incident.paged
-            && (incident.ended_at().is_some() || self.monitor(incident).is_some_and(is_passing))
-    }
+/// Rechecks confirm a recovery within this time, however long the monitor's interval is.
+const MAX_RECOVERY_TIME: TimeDelta = TimeDelta::from_mins(5);
 
-    /// Returns `true` if the incident is resolved, and was suppressed from start to finish.
-    pub(super) fn was_fully_suppressed(&self, incident: &Incident) -> bool {
-        self.first_suppression(incident)
-            .zip(incident.ended_at())
-            .is_some_and(|(period, end)| period.start <= incident.started_at && end <= period.end)
-    }
+/// The silences, maintenance windows and dependency outages during some past outages.
+#[derive(Debug, Clone, Default)]
+pub struct SuppressionHistory {
+    /// When each monitor or dependency was silenced or in maintenance.
+    pub monitors: BTreeMap<MonitorId, Vec<Range<Timestamp>>>,
+    /// The silences of individual incidents.
+    pub incidents: BTreeMap<IncidentId, Vec<Range<Timestamp>>>,
+    /// The monitors' direct and indirect dependencies, keyed by name.
+    pub dependencies: BTreeMap<String, Dependency>,
+}
 
-    /// Returns the ended outages whose alert was due before their first suppression started.
-    pub(super) fn outages_before_suppression(&self) -> BTreeSet<IncidentId> {
-        let alerts = self.pending_notifications.iter().filter(|notification| {
-            notification.pending.kind == NoticeKind::Opened && !notification.pending.is_low_priority
-        });
-        alerts
-            .filter(|alert| self.was_due_before_suppression(alert))
-            .map(|alert| alert.incident_id)
-            .collect()
-    }
+/// A monitor that others depend on.
+#[derive(Debug, Clone)]
+pub struct Dependency {
+    pub id: MonitorId,
+    pub spec: Arc<MonitorSpec>,
+    pub verdicts: Vec<VerdictChange>,
+    /// Whether late results have arrived that `verdicts` doesn't include yet.
+    pub is_outdated: bool,
+}
 
-    fn was_due_before_suppression(&self, alert: &QueuedNotification) -> bool {
-        let Some(incident) = self.incidents.get(&alert.incident_id) else { return false };
-        let Some((period, monitor)) = self.first_suppression(incident).zip(self.monitor(incident))
-        else {
-            return false;
-        };
-        // A job has no late results, and its maintenance lasts beyond the window.
-        if monitor.spec.kind == Kind::Heartbeat {
-            return false;
+impl SuppressionHistory {
+    /// Returns the periods in which the incident couldn't alert, in any order.
+    pub(super) fn periods(&self, incident: &Incident, spec: &MonitorSpec) -> Vec<Range<Timestamp>> {
+        let monitor_periods = incident.monitor_id().and_then(|id| self.monitors.get(&id));
+        let mut periods = monitor_periods.cloned().unwrap_or_default();
+        periods.extend(self.incidents.get(&incident.id).into_iter().flatten().cloned());
+        for parent in self.parents(spec) {
+            let outages = parent.outages();
+            periods.extend(
+                outages.filter_map(|outage| self.dependency_period(incident, spec, parent, outage)),
+            );
         }
+        periods
+    }
 
-        let ended_at = incident.ended_at().or(monitor.recovered_at).unwrap_or(Timestamp::MAX);
-        let confirmed_by = incident.started_at.saturating_add(max_detection_time(&monitor.spec));
-        let notify_after = TimeDelta::from_millis(monitor.spec.policy.notify_after_ms());
-        if notify_after.is_positive()
-            && confirmed_by.saturating_add(notify_after) > ended_at.min(period.start)
+    pub(super) fn has_outdated_dependency(&self, spec: &MonitorSpec) -> bool {
+        self.parents(spec).any(|parent| parent.is_outdated)
+    }
+
+    fn parents(&self, spec: &MonitorSpec) -> impl Iterator<Item = &Dependency> {
+        spec.depends_on.iter().filter_map(|name| self.dependencies.get(name))
+    }
+
+    /// Returns when a dependency's outage suppressed the incident, by the rules in `parents.rs`.
+    fn dependency_period(
+        &self,
+        incident: &Incident,
+        spec: &MonitorSpec,
+        parent: &Dependency,
+        outage: Range<Timestamp>,
+    ) -> Option<Range<Timestamp>> {
+        let Incident { started_at, .. } = *incident;
+        let is_silenced = self
+            .monitors
+            .get(&parent.id)
+            .into_iter()
+            .flatten()
+            .any(|period| period.contains(&outage.start.max(started_at)));
+        let is_in_other_team = parent.spec.labels.get(TEAM_LABEL) != spec.labels.get(TEAM_LABEL);
+        let failed_first = (started_at, &spec.name) < (outage.start, &parent.spec.name);
+        if outage.end <= started_at
+            || !outage_suppresses(
+                &parent.spec.labels,
+                severity(Verdict::Down, Scope::Global, &spec.labels),
+            )
+            || (is_silenced && is_in_other_team)
+            || (failed_first && self.depends_on(parent, &spec.name))
         {
-            return false;
+            return None;
         }
 
-        // Intermittent failures start long before they can be detected.
-        let is_intermittent = incident.flaps || incident.cause.as_deref() == Some(FAILURE_RATE);
-        let detected_at =
-            if is_intermittent { alert.created_at } else { alert.created_at.min(confirmed_by) };
-        detected_at.saturating_add(self.group_wait).min(ended_at) < period.start
+        let delay_ms = if is_silenced { 0 } else { parent.spec.policy.notify_after_ms() };
+        let start =
+            outage.start.saturating_add(TimeDelta::from_millis(delay_ms)) - PARENT_WAIT_TIMEOUT;
+        let grace_period =
+            recovery_window(&parent.spec).min(MAX_RECOVERY_TIME) + RECONNECT_GRACE_PERIOD;
+        (start < outage.end).then(|| start..outage.end.saturating_add(grace_period))
     }
 
-    /// Returns the first suppressed period that hadn't ended when the incident started.
-    fn first_suppression(&self, incident: &Incident) -> Option<&Range<Timestamp>> {
-        let periods = self.suppressed_periods.get(&incident.id)?;
-        periods.iter().find(|period| period.end > incident.started_at)
+    fn depends_on(&self, monitor: &Dependency, name: &String) -> bool {
+        let mut visited = BTreeSet::new();
+        let mut stack = vec![monitor];
+        while let Some(Dependency { spec, .. }) = stack.pop() {
+            if spec.depends_on.contains(name) {
+                return true;
+            }
+            stack.extend(self.parents(spec).filter(|parent| visited.insert(parent.id)));
+        }
+        false
     }
 }
 
-/// Returns how long a region can take to confirm a failure if its results arrive on time.
-fn max_detection_time(spec: &MonitorSpec) -> TimeDelta {
-    let timeout = TimeDelta::from_std(spec.timeout().0);
-    let interval = TimeDelta::from_std(spec.interval.0);
-    let time_per_check = if spec.policy.confirm { timeout } else { interval.max(timeout) };
-    time_per_check.saturating_mul(i64::from(spec.policy.fail_after))
+impl Dependency {
+    fn outages(&self) -> impl Iterator<Item = Range<Timestamp>> {
+        let ends = self.verdicts.iter().skip(1).map(|(at, _)| *at).chain([Timestamp::MAX]);
+        let periods = self.verdicts.iter().zip(ends);
+        periods
+            .filter(|((_, verdict), _)| *verdict == Some(Verdict::Down))
+            .map(|((start, _), end)| *start..end)
+    }
 }

@@ -204,7 +204,7 @@ impl ChangesBuilder<'_> {
 
     fn discard_unneeded_notifications(&mut self) {
         for dismissal in &self.plan.dismissals {
-            let explanation = dismissal.explanation.as_str();
+            let explanation = &dismissal.explanation;
             let notifications =
                 self.candidates.get(&dismissal.incident_id).map(|candidate| &candidate.pending);
             let dropped_notification = notifications.into_iter().flatten().find(|notification| {
@@ -218,7 +218,7 @@ impl ChangesBuilder<'_> {
                 let summary = format!("No alert sent: {explanation}");
                 self.add_timeline_note(dismissal.incident_id, "held", summary, evidence);
                 let incident_id = dismissal.incident_id;
-                let explanation = explanation.to_owned();
+                let explanation = explanation.to_string();
                 self.changes.suppressed_notifications.push(SuppressedNotice {
                     incident_id,
                     kind,
@@ -231,7 +231,7 @@ impl ChangesBuilder<'_> {
             self.mark_processed(
                 dismissal.incident_id,
                 &dismissal.events,
-                explanation,
+                explanation.clone(),
                 Settlement::Folded,
             );
         }
@@ -239,26 +239,26 @@ impl ChangesBuilder<'_> {
 
     /// Postpones suppressed notifications, and adds a timeline event whenever the reason changes.
     fn apply_suppressions(&mut self) {
-        let previous_reasons: BTreeMap<(IncidentId, i64), &str> = self
+        let previous_reasons: BTreeMap<(IncidentId, i64), &StoredReason> = self
             .snapshot
             .pending_notifications
             .iter()
             .filter_map(|notification| {
                 let key = (notification.incident_id, notification.pending.event_number);
-                Some((key, notification.suppression_reason.as_deref()?))
+                Some((key, notification.suppression_reason.as_ref()?))
             })
             .collect();
 
         for suppression in &self.plan.suppressions {
             let incident_id = suppression.incident_id;
-            let stored_reason = StoredReason::encode(&suppression.explanation);
+            let stored_reason = &suppression.explanation;
             self.changes.postponed_notifications.extend(suppression.events.iter().map(|event| {
                 PostponedNotification {
                     incident_id,
                     event_number: *event,
                     due_at: suppression.until,
                     phase: suppression.phase,
-                    reason: stored_reason.to_owned(),
+                    reason: stored_reason.clone(),
                 }
             }));
 
@@ -294,7 +294,7 @@ impl ChangesBuilder<'_> {
             self.changes.suppressed_notifications.push(SuppressedNotice {
                 incident_id,
                 kind: kinds.min().unwrap_or(NoticeKind::Opened),
-                explanation: suppression.explanation.clone(),
+                explanation: suppression.explanation.to_string(),
                 deferral: Some((suppression.reason, suppression.events.len() as u64)),
             });
         }
@@ -314,14 +314,15 @@ impl ChangesBuilder<'_> {
         &mut self,
         incident_id: IncidentId,
         events: &[i64],
-        outcome: &str,
+        outcome: impl Into<StoredReason>,
         settlement: Settlement,
     ) {
+        let outcome = outcome.into();
         self.changes.processed_notifications.extend(events.iter().map(|event| {
             ProcessedNotification {
                 incident_id,
                 event_number: *event,
-                outcome: StoredReason::encode(outcome).to_owned(),
+                outcome: outcome.clone(),
                 settlement,
             }
         }));

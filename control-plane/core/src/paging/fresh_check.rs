@@ -11,15 +11,19 @@
 
 use super::cause::possible_causes;
 use super::parents::DependencyGraph;
+use super::past_outage::max_detection_time;
 use super::snapshot::latest_results;
 use super::stage::NotificationStep;
 use super::{
-    Candidate, Cause, PagingSnapshot, RECHECK_INTERVAL, SuppressedNotifications, SuppressionReason,
+    Candidate, Cause, PagingSnapshot, QueuedNotification, RECHECK_INTERVAL,
+    SuppressedNotifications, SuppressionReason,
 };
-use crate::correlation::{ExtraCheck, LatestResults, Trigger, accepts_extra_checks};
+use crate::correlation::{ExtraCheck, FAILURE_RATE, LatestResults, Trigger, accepts_extra_checks};
 use crate::ids::IncidentId;
 use crate::incident::Incident;
+use crate::notification::NoticeKind;
 use crate::notification::suppression::{Suppression, incident_suppression};
+use crate::overload::is_late;
 use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -87,15 +91,6 @@ impl SuppressionPhase {
 }
 
 impl Candidate {
-    /// Returns `true` if the first checks after the suppression found the recovery. Late results
-    /// can instead show that the failure ended earlier, even before the suppression started.
-    pub(super) fn recovered_before_fresh_check(&self, now: Timestamp) -> bool {
-        self.suppression_phase.ended_at().is_some_and(|at| {
-            (at - RECHECK_INTERVAL..=fresh_check_deadline(self.latest_results, at))
-                .contains(&self.ended_at.unwrap_or(now))
-        })
-    }
-
     /// Returns `true` if no result has arrived from a check that started at or after `since`.
     fn lacks_result_since(&self, since: Timestamp) -> bool {
         self.latest_results
@@ -115,6 +110,34 @@ pub fn has_just_ended(suppression: &Suppression, now: Timestamp) -> bool {
 }
 
 impl PagingSnapshot {
+    /// Returns the notification's phase before planning.
+    ///
+    /// An alert also needs a new check if it rests on one region's old failures, which another region
+    /// contradicts. That region's agent may only just have got its own network back.
+    pub(super) fn suppression_phase(&self, notification: &QueuedNotification) -> SuppressionPhase {
+        let QueuedNotification { incident_id, pending, created_at, suppression_phase, .. } =
+            *notification;
+        let is_disputed = |incident: &Incident| {
+            let count =
+                |state| incident.regions.iter().filter(|region| region.state == state).count();
+            incident.finding().is_outage()
+                && incident.cause.as_deref() != Some(FAILURE_RATE)
+                && count("down") == 1
+                && count("up") > 0
+                && self.monitor(incident).is_some_and(|monitor| {
+                    is_late(incident.started_at + max_detection_time(&monitor.spec), created_at)
+                })
+        };
+        if suppression_phase.is_none()
+            && pending.kind == NoticeKind::Opened
+            && self.incidents.get(&incident_id).is_some_and(is_disputed)
+        {
+            SuppressionPhase::Ended(created_at)
+        } else {
+            suppression_phase
+        }
+    }
+
     /// Returns `true` if a silence or maintenance window has just stopped covering an announced
     /// incident, and no check has failed since. `ids` identifies the incident and its group.
     pub(super) fn awaits_fresh_check(
@@ -138,23 +161,6 @@ impl PagingSnapshot {
             has_just_ended(suppression, now)
                 && results.failed_at < Some(suppression.ends_at)
                 && applied(suppression)
-        })
-    }
-
-    /// Returns `true` if the outage ended with its suppression, and only flap detection keeps the
-    /// incident open. Its alert must be dropped, or the next outage would inherit its start time.
-    pub(super) fn is_settling_after_suppression(
-        &self,
-        incident: &Incident,
-        phase: SuppressionPhase,
-    ) -> bool {
-        self.monitor(incident).zip(phase.ended_at()).is_some_and(|(monitor, ended_at)| {
-            monitor.settle_until.is_some()
-                && !monitor.is_intermittent
-                && incident.details.crash_loop.is_none()
-                && monitor.recovered_at.is_some_and(|at| {
-                    at <= fresh_check_deadline(Some(monitor.latest_results), ended_at)
-                })
         })
     }
 
@@ -207,7 +213,7 @@ pub(super) fn delay_for_fresh_check(
     Some(NotificationStep::Suppressed {
         until: now + if has_timed_out { RECHECK_INTERVAL } else { POLL_INTERVAL },
         reason: SuppressionReason::Votes,
-        explanation: "waiting for a new check to confirm the failure".to_owned(),
+        explanation: "waiting for a new check to confirm the failure".into(),
         down_parent: None,
     })
 }
@@ -241,7 +247,7 @@ pub(super) fn wait_for_related_checks(
             *step = NotificationStep::Suppressed {
                 until: now + POLL_INTERVAL,
                 reason: SuppressionReason::Group,
-                explanation: "waiting for new checks of related monitors".to_owned(),
+                explanation: "waiting for new checks of related monitors".into(),
                 down_parent: None,
             };
         }

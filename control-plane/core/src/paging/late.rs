@@ -10,41 +10,7 @@ use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
 
 /// Maximum time that a past outage's notification waits for related outages to be discovered.
-const MAX_DISCOVERY_WAIT: TimeDelta = TimeDelta::from_mins(3);
-
-/// An outage alert that was dropped only because too few regions were still failing. It is sent
-/// after all if the verdict history confirms the outage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DroppedAlert {
-    /// The decision was based on current results.
-    BelowQuorum,
-    /// The alert had been waiting for current results, and would otherwise have been sent.
-    AfterStaleResults,
-}
-
-impl DroppedAlert {
-    /// Classifies a processed notification request by its outcome and the last reason for delaying
-    /// it. Returns `None` if the alert was sent or deliberately suppressed, for example by a
-    /// silence.
-    pub fn from_request(outcome: &str, delay_reason: Option<&str>) -> Option<Self> {
-        let outcome = StoredReason::from_key(outcome)?;
-        if outcome == StoredReason::EndedWhileOverdue {
-            return Some(Self::AfterStaleResults);
-        }
-        if !matches!(outcome, StoredReason::QuorumLost | StoredReason::ResolvedEarly) {
-            return None;
-        }
-        let Some(delay_reason) = delay_reason else { return Some(Self::BelowQuorum) };
-        match StoredReason::from_key(delay_reason)? {
-            StoredReason::Recovering => Some(Self::BelowQuorum),
-            StoredReason::AwaitingRecoveryTime if outcome == StoredReason::ResolvedEarly => {
-                Some(Self::BelowQuorum)
-            }
-            StoredReason::StaleResults => Some(Self::AfterStaleResults),
-            _ => None,
-        }
-    }
-}
+pub(super) const MAX_DISCOVERY_WAIT: TimeDelta = TimeDelta::from_mins(3);
 
 /// Returns `true` if the incident's outage was only discovered or confirmed after it had ended.
 pub(super) fn is_detected_late(incident: &Incident) -> bool {
@@ -69,8 +35,7 @@ impl PagingSnapshot {
         let has_new_discovery = self.unannounced_past_outages().any(|(incident, opening)| {
             is_detected_late(incident)
                 && opening.pending.due_at > now
-                && opening.suppression_reason.as_deref()
-                    != Some(StoredReason::AwaitingRelatedOutages.key())
+                && opening.suppression_reason != Some(StoredReason::AwaitingRelatedOutages)
         });
         (self.has_history_backlog || has_new_discovery) && !has_waited_too_long
     }

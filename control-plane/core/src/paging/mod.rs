@@ -15,8 +15,10 @@
 //! | `fresh_check.rs` | The new check that an alert needs after a suppression |
 //! | `parents.rs` | How long a monitor waits for the monitors in its `depends_on` |
 //! | `cause.rs`, `groups/` | Grouping incidents with a common cause into one alert |
-//! | `late.rs` | Outages that ended before anyone was notified |
-//! | `coverage.rs` | Whether a silence or maintenance window covered such an outage |
+//! | `past_outage.rs`, `decision.rs` | Whether an outage that ended without an alert needs one |
+//! | `coverage.rs` | The periods in which that alert was suppressed |
+//! | `late.rs` | Waiting to group such alerts |
+//! | `queue.rs` | Delaying and releasing notifications that wait for the verdict history |
 //! | `start.rs` | Waiting for late results to show when an outage started |
 //! | `decide.rs`, `membership.rs` | The changes to store |
 //! | `job_grace.rs` | Waiting for a job's next run after a maintenance window |
@@ -32,6 +34,7 @@ mod changes;
 mod concern;
 mod coverage;
 mod decide;
+mod decision;
 mod evidence;
 mod fresh_check;
 mod group;
@@ -43,6 +46,8 @@ mod network;
 mod notice;
 mod parents;
 mod parts;
+mod past_outage;
+mod queue;
 mod recipients;
 mod regions;
 mod snapshot;
@@ -74,17 +79,22 @@ pub use changes::{
     SuppressedNotice, TimelineNote,
 };
 pub use concern::{EvidenceScope, EvidenceSelector, GroupEvidence, SuppressionReason};
+pub use coverage::{Dependency, SuppressionHistory};
 pub use decide::{DecisionContext, changes_from_plan};
+pub use decision::{AlertDecision, AwaitedResults};
 pub use evidence::MAX_EVIDENCE_CANDIDATES;
 pub use fresh_check::{
     FRESH_CHECK_LOOKBACK, FRESH_CHECK_TIMEOUT, SuppressionPhase, has_just_ended,
 };
 pub use group::{GroupState, StoredGroup};
 pub use job_grace::JobMaintenance;
-pub use late::DroppedAlert;
 pub use network::network_prefix;
 pub use parents::{Parent, ParentState, outage_suppresses};
 pub use parts::{BatchedPlan, DeferredBatches, PlanBatch};
+pub use past_outage::PastOutage;
+pub use queue::{
+    DeferredNotification, MAX_RESOLUTION_DELAY, StoredNotification, last_alert, requeue_alert,
+};
 pub use recipients::{ChannelTarget, MonitorRouting, RecipientResolver};
 pub use regions::regions_to_cross_check;
 pub use snapshot::{
@@ -175,30 +185,13 @@ pub struct Candidate {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "found_late")]
     pub detected_late: bool,
-    /// Whether the outage has ended, and late results may be about to reveal related outages.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub awaits_related_outages: bool,
-    /// Whether late results may be about to show that the outage started earlier.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub awaits_start_time: bool,
-    /// Whether a sustained outage has just ended, with the last regions possibly still recovering.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(rename = "recovers")]
-    pub is_recovering: bool,
+    #[serde(flatten)]
+    pub decision: AlertDecision,
     /// Whether this is a warning that has already waited to be grouped with others that share its
     /// cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "is_collected")]
     pub has_waited_for_group: bool,
-    /// Whether the incident is resolved and was covered throughout by a silence or maintenance
-    /// window.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[serde(rename = "was_covered")]
-    pub was_fully_suppressed: bool,
-    /// Whether the outage has ended, and its alert was due before a silence or maintenance window
-    /// started. That suppression must not discard the alert.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub predates_suppression: bool,
     /// The notification's severity. Incidents are only grouped if their severities match.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
@@ -388,7 +381,7 @@ pub struct DismissedNotifications {
     pub incident_id: IncidentId,
     pub events: Vec<i64>,
     #[serde(rename = "why")]
-    pub explanation: String,
+    pub explanation: StoredReason,
 }
 
 /// An incident's pending notifications that are postponed to a later time.
@@ -404,7 +397,7 @@ pub struct SuppressedNotifications {
     pub phase: SuppressionPhase,
     /// Human-readable form of `reason`.
     #[serde(rename = "why")]
-    pub explanation: String,
+    pub explanation: StoredReason,
 }
 
 /// The form of [`SuppressedNotifications`] in stored evidence. Older versions didn't store `reason`.
@@ -425,7 +418,7 @@ impl From<StoredSuppressedIntents> for SuppressedNotifications {
         let StoredSuppressedIntents { incident_id, events, until, reason, phase, explanation } =
             stored;
         let reason = reason.unwrap_or_else(|| SuppressionReason::from_legacy_text(&explanation));
-        Self { incident_id, events, until, reason, phase, explanation }
+        Self { incident_id, events, until, reason, phase, explanation: explanation.into() }
     }
 }
 

@@ -33,6 +33,7 @@ impl PagingSnapshot {
             recovered_at: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
             end: incident.details.end.map(|end| NoticeEnd {
                 delay_reason: incident.details.delay.map(DetectionDelay::description),
+                is_duration_uncertain: self.uncertain_durations.contains(&incident.id),
                 ..end.into()
             }),
             title: monitor

@@ -104,7 +104,7 @@ impl Candidate {
 const MAX_GRACE_PERIOD_MULTIPLIER: i64 = 3;
 
 /// How long a monitor's target gets to reconnect to a recovered dependency before it is checked.
-const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
+pub(super) const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
 
 /// How long to delay a monitor's alert if its dependency was down and then stopped reporting. This
 /// gives the dependency's agent time to reconnect, or another agent time to take over and report.

@@ -1,19 +1,19 @@
 //! Builds the input to [`super::plan`] from stored state.
 
-use super::cause::has_parent_as_cause;
 use super::job_grace::JobMaintenance;
 use super::late::is_detected_late;
 use super::parents::PARENT_WAIT_TIMEOUT;
 use super::regions::suspect_regions;
 use super::stored_reason::StoredReason;
 use super::{
-    AffectedMonitors, Candidate, Cause, CauseKind, Group, GroupingAttributes, Input, Parent,
-    ParentState, PendingNotification, StoredGroup, SuppressionPhase, network_prefix,
-    outage_suppresses, shared_causes,
+    AffectedMonitors, AlertDecision, Candidate, Cause, CauseKind, Group, GroupingAttributes, Input,
+    Parent, ParentState, PendingNotification, StoredGroup, SuppressionHistory, SuppressionPhase,
+    network_prefix, outage_suppresses, shared_causes,
 };
-use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::confirmation::LastConfirmation;
-use crate::correlation::{LatestOutcome, LatestResults, Scope, TOO_FEW_REGIONS, Verdict};
+use crate::correlation::{
+    LatestOutcome, LatestResults, Scope, TOKEN_SERVER_REASON, TOO_FEW_REGIONS, Verdict,
+};
 use crate::ids::{GroupId, IncidentId, MonitorId};
 use crate::incident::{Finding, Incident, Track, recovery_window, severity};
 use crate::notification::route::IncidentAttributes;
@@ -27,7 +27,6 @@ use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,12 +39,6 @@ pub const RECENT_WARNING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
 /// Maximum time to delay a monitor's alert while extra checks confirm whether its dependency is
 /// down.
 const PARENT_CONFIRMATION_TIMEOUT: TimeDelta = TimeDelta::from_mins(1);
-/// An outage shorter than this triggers no notification while its incident is still open.
-const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_secs(5);
-/// Time allowed for the last region to recover, in addition to the time that its checks take.
-const REGION_RECOVERY_GRACE: TimeDelta = TimeDelta::from_secs(30);
-/// Extra time allowed for a region's results to arrive, under load or after being offline.
-const MAX_RESULT_LAG: TimeDelta = TimeDelta::from_mins(5);
 /// Maximum delay of a pending notification, slightly above the 10-minute limit on the group wait. A
 /// notification scheduled further ahead means that the clock was set back, so it becomes due
 /// immediately.
@@ -70,9 +63,10 @@ pub struct PagingSnapshot {
     pub delivery_statuses: BTreeMap<IncidentId, AlertDeliveryStatus>,
     pub suppressions: Vec<Suppression>,
     pub job_maintenance: JobMaintenance,
-    /// For each incident that [ended without an alert](Self::ended_without_alert), the periods in
-    /// which its monitor was silenced or in maintenance, in chronological order.
-    pub suppressed_periods: BTreeMap<IncidentId, Vec<Range<Timestamp>>>,
+    /// The past suppressions of the incidents that [ended without an alert](Self::ended_without_alert).
+    pub suppression_history: SuppressionHistory,
+    /// Resolved incidents whose duration may still be corrected by late results.
+    pub uncertain_durations: BTreeSet<IncidentId>,
     /// Open incidents that late results may show to have started earlier.
     pub uncertain_starts: BTreeSet<IncidentId>,
     /// How long a new outage's alert waits for related outages.
@@ -107,7 +101,7 @@ pub struct QueuedNotification {
     pub pending: PendingNotification,
     pub created_at: Timestamp,
     /// The reason that the notification was most recently postponed.
-    pub suppression_reason: Option<String>,
+    pub suppression_reason: Option<StoredReason>,
     pub suppression_phase: SuppressionPhase,
 }
 
@@ -168,6 +162,16 @@ pub struct ParentFacts {
 }
 
 impl ParentFacts {
+    /// Like [`Self::state`], except that one unconfirmed outage can explain another.
+    fn state_for(&self, dependant: &Incident) -> ParentState {
+        let is_unconfirmed = self.verdict == Verdict::Unknown && self.failing_since.is_some();
+        if is_unconfirmed && dependant.finding() == Finding::Unconfirmed {
+            ParentState::Down
+        } else {
+            self.state()
+        }
+    }
+
     /// Returns the monitor's state as it affects dependent monitors.
     pub fn state(&self) -> ParentState {
         let confirming = |since: Timestamp| ParentState::Confirming {
@@ -215,7 +219,7 @@ impl PagingSnapshot {
         let mut phases: BTreeMap<IncidentId, SuppressionPhase> = BTreeMap::new();
         for notification in &self.pending_notifications {
             let phase = phases.entry(notification.incident_id).or_default();
-            *phase = notification.suppression_phase.max(*phase);
+            *phase = self.suppression_phase(notification).max(*phase);
             let PendingNotification { due_at, .. } = notification.pending;
             let due_at = if due_at - now > MAX_NOTIFICATION_DELAY { now } else { due_at };
             let incident_notifications =
@@ -224,16 +228,13 @@ impl PagingSnapshot {
         }
 
         let delayed_for_grouping = (self.pending_notifications.iter()).filter(|notification| {
-            notification.suppression_reason.as_deref()
-                == Some(StoredReason::AwaitingRelatedWarnings.key())
+            notification.suppression_reason == Some(StoredReason::AwaitingRelatedWarnings)
         });
         let delayed_for_grouping: BTreeSet<IncidentId> =
             delayed_for_grouping.map(|notification| notification.incident_id).collect();
         let has_pending_notifications =
             notifications_by_incident.keys().any(|id| self.incidents.contains_key(id));
-        let is_discovering_outages = self.is_discovering_outages(now);
-        let awaiting_start = self.incidents_awaiting_start(now);
-        let before_suppression = self.outages_before_suppression();
+        let mut decisions = self.decide_alerts(now);
 
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
@@ -247,22 +248,12 @@ impl PagingSnapshot {
                 || is_ungrouped_certificate_alert(incident)
             {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
-                let mut candidate = Candidate {
+                candidates.push(Candidate {
                     has_waited_for_group: was_delayed,
-                    awaits_start_time: awaiting_start.contains(&incident.id),
+                    decision: decisions.remove(&incident.id).unwrap_or_default(),
                     suppression_phase: phases.get(&incident.id).copied().unwrap_or_default(),
-                    awaits_related_outages: is_discovering_outages
-                        && incident.monitor_id().is_some()
-                        && incident.resolved_at.is_some()
-                        && (self.has_history_backlog || is_detected_late(incident)),
                     ..self.build_candidate(incident, notifications, has_pending_notifications, now)
-                };
-                candidate.is_recovering &=
-                    !self.is_settling_after_suppression(incident, candidate.suppression_phase);
-                // A failed dependency would have suppressed the alert before the window did.
-                candidate.predates_suppression =
-                    before_suppression.contains(&incident.id) && !has_parent_as_cause(&candidate);
-                candidates.push(candidate);
+                });
             }
         }
 
@@ -368,7 +359,9 @@ impl PagingSnapshot {
                 .filter(|_| has_pending_notifications)
                 .map(|monitor| grouping_attributes(monitor, incident))
                 .unwrap_or_default(),
-            parents: spec.map(|spec| self.build_parents(spec, severity)).unwrap_or_default(),
+            parents: spec
+                .map(|spec| self.build_parents(incident, spec, severity))
+                .unwrap_or_default(),
             interval: spec.map_or(TimeDelta::ZERO, |spec| to_time_delta(spec.interval.0)),
             recovery_window: spec.map_or(TimeDelta::ZERO, |spec| match spec.kind {
                 Kind::Heartbeat => recovery_window(spec).min(MAX_HEARTBEAT_RECHECK),
@@ -384,14 +377,10 @@ impl PagingSnapshot {
             others_healthy_at: self.sole_region_healthy_at(incident),
             notified_by_region: self.is_covered_by_region_alert(incident),
             detected_late: is_detected_late(incident),
-            awaits_related_outages: false,
-            awaits_start_time: false,
-            is_recovering: monitor.is_some_and(|monitor| is_recovering(monitor, incident, now)),
+            decision: AlertDecision::Undecided,
             has_waited_for_group: false,
             suppression_phase: SuppressionPhase::None,
             latest_results: monitor.and_then(|monitor| latest_results(monitor, incident)),
-            was_fully_suppressed: self.was_fully_suppressed(incident),
-            predates_suppression: false,
             predates_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
                 && matches!(
@@ -401,12 +390,17 @@ impl PagingSnapshot {
         }
     }
 
-    fn build_parents(&self, spec: &MonitorSpec, alert_severity: Severity) -> Vec<Parent> {
+    fn build_parents(
+        &self,
+        incident: &Incident,
+        spec: &MonitorSpec,
+        alert_severity: Severity,
+    ) -> Vec<Parent> {
         let build_parent = |name: &String| {
             let facts = self.parents.get(name);
             Parent {
                 name: name.clone(),
-                state: facts.map_or(ParentState::Unknown, ParentFacts::state),
+                state: facts.map_or(ParentState::Unknown, |facts| facts.state_for(incident)),
                 is_less_severe: facts
                     .is_some_and(|facts| !outage_suppresses(&facts.labels, alert_severity)),
                 is_in_other_team: facts.is_some_and(|facts| {
@@ -487,23 +481,6 @@ pub(super) fn latest_results(monitor: &MonitorFacts, incident: &Incident) -> Opt
         && incident.track != Track::Certificate
         && incident.finding() != Finding::NoData;
     is_checkable.then_some(monitor.latest_results)
-}
-
-fn is_recovering(monitor: &MonitorFacts, incident: &Incident, now: Timestamp) -> bool {
-    // Allow extra time for a region whose results arrive late. A flapping incident doesn't need
-    // this, because late results aren't what keeps it open.
-    let max_grace =
-        REGION_RECOVERY_GRACE + if incident.flaps { TimeDelta::ZERO } else { MAX_RESULT_LAG };
-    let is_within = |at: Timestamp, grace: TimeDelta| {
-        (TimeDelta::ZERO..recovery_window(&monitor.spec) + grace).contains(&(now - at))
-    };
-    monitor.is_intermittent
-        // If the monitor was just edited, only its recomputed history can show how long the outage
-        // lasted.
-        || monitor.revised_at.is_some_and(|at| is_within(at, REGION_RECOVERY_GRACE))
-        || monitor.recovered_at.is_some_and(|at| {
-            at - incident.started_at >= MIN_NOTIFIABLE_OUTAGE && is_within(at, max_grace)
-        })
 }
 
 fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttributes {

@@ -3,7 +3,10 @@
 use super::cause::has_parent_as_cause;
 use super::fresh_check::{SuppressionPhase, delay_for_fresh_check};
 use super::parents::DependencyGraph;
-use super::{Candidate, PendingNotification, RECHECK_INTERVAL, StoredReason, SuppressionReason};
+use super::{
+    AlertDecision, AwaitedResults, Candidate, PendingNotification, RECHECK_INTERVAL, StoredReason,
+    SuppressionReason,
+};
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::notification::suppression::SuppressionKind;
@@ -12,8 +15,6 @@ use crate::time::{TimeDelta, Timestamp};
 
 /// Maximum time that a notification waits for a monitor's only region to check another target.
 const REGION_CHECK_TIMEOUT: TimeDelta = TimeDelta::from_secs(30);
-
-const RESOLVED_WHILE_SUPPRESSED_REASON: &str = "the incident ended while alerts were suppressed";
 
 /// The next notification step for an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,19 +43,19 @@ pub(super) enum NotificationStep<'a> {
     },
     /// No notification is needed.
     Discard {
-        explanation: &'static str,
+        explanation: StoredReason,
     },
     /// Too few regions are still failing for the monitor to be down, so only low-priority
     /// notifications may follow.
     BelowQuorum {
-        explanation: &'static str,
+        explanation: StoredReason,
     },
     /// The notification is delayed. `down_parent` is set if the cause is a parent monitor that is
     /// down.
     Suppressed {
         until: Timestamp,
         reason: SuppressionReason,
-        explanation: String,
+        explanation: StoredReason,
         down_parent: Option<&'a str>,
     },
 }
@@ -84,9 +85,7 @@ pub(super) fn next_step<'a>(
     }
     if let Some(resolution) = pending_resolution(candidate) {
         return match find_notification(NoticeKind::Opened, true) {
-            Some(_) => {
-                NotificationStep::Discard { explanation: StoredReason::ResolvedEarly.description() }
-            }
+            Some(_) => NotificationStep::Discard { explanation: StoredReason::ResolvedEarly },
             None => NotificationStep::Resolve {
                 event_number: resolution.event_number,
                 low_priority: resolution.is_low_priority,
@@ -160,9 +159,8 @@ pub(super) fn is_due(
 
 fn step_below_quorum(candidate: &Candidate) -> NotificationStep<'static> {
     let explanation = match candidate.suppression_phase {
-        SuppressionPhase::None => StoredReason::QuorumLost.description(),
-        _ if candidate.predates_suppression => StoredReason::EndedWhileOverdue.description(),
-        SuppressionPhase::Active | SuppressionPhase::Ended(_) => RESOLVED_WHILE_SUPPRESSED_REASON,
+        SuppressionPhase::None => StoredReason::QuorumLost,
+        SuppressionPhase::Active | SuppressionPhase::Ended(_) => StoredReason::EndedWhileSuppressed,
     };
     NotificationStep::BelowQuorum { explanation }
 }
@@ -175,54 +173,52 @@ fn step_for_new_outage<'a>(
     now: Timestamp,
 ) -> NotificationStep<'a> {
     let is_due = is_due(candidate, phase, &opening_notification, now);
-    let resolution = pending_resolution(candidate);
-    let is_resolved = resolution.is_some() || candidate.resolved;
     let find_suppression = || {
-        if candidate.predates_suppression {
-            return None;
-        }
         delay_for_parent(candidate, graph, now).or_else(|| delay_for_suppression(candidate, now))
     };
+    let awaits = |results| candidate.decision == AlertDecision::Wait(results);
 
-    if is_resolved {
-        let ended_while_suppressed =
-            candidate.was_fully_suppressed || candidate.recovered_before_fresh_check(now);
-        if ended_while_suppressed && !candidate.predates_suppression {
-            return NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON };
-        }
-        if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
-            return NotificationStep::Discard {
-                explanation: "the outage was shorter than the alert delay (`notify_after`)",
-            };
-        }
-        let outage_resolution = resolution.filter(|notification| !notification.is_low_priority);
-        return match (find_suppression(), outage_resolution) {
-            (None, Some(_)) if !is_due => NotificationStep::Idle,
-            (None, Some(notification)) => NotificationStep::Announce {
-                event_number: notification.event_number,
-                low_priority: false,
-                resolved: true,
-            },
-            (Some(_), _) => {
-                NotificationStep::Discard { explanation: RESOLVED_WHILE_SUPPRESSED_REASON }
+    if candidate.resolved || pending_resolution(candidate).is_some() {
+        let resolution =
+            pending_resolution(candidate).filter(|resolution| !resolution.is_low_priority);
+        let explanation = match (&candidate.decision, resolution) {
+            (AlertDecision::Suppress(reason), _) => reason.clone(),
+            (AlertDecision::Undecided, _)
+                if candidate.notify_at > candidate.ended_at.or(Some(now)) =>
+            {
+                StoredReason::ShorterThanDelay
             }
-            (None, None) => NotificationStep::Discard {
-                explanation: "the incident was closed before the alert was due",
-            },
+            (AlertDecision::Undecided, _)
+                if phase.ended_at().is_some() || find_suppression().is_some() =>
+            {
+                StoredReason::EndedWhileSuppressed
+            }
+            (_, None) => "the incident was closed before the alert was due".into(),
+            (_, Some(_)) if !is_due => return NotificationStep::Idle,
+            (_, Some(&PendingNotification { event_number, .. })) => {
+                return NotificationStep::Announce {
+                    event_number,
+                    low_priority: false,
+                    resolved: true,
+                };
+            }
         };
+        return NotificationStep::Discard { explanation };
     }
 
     let step = match candidate.verdict {
         Verdict::Down => (find_suppression().or_else(|| delay_for_notify_after(candidate, now)))
             .or_else(|| delay_for_fresh_check(candidate, phase, now))
             .or_else(|| delay_for_region_check(candidate, now))
-            .or_else(|| candidate.awaits_start_time.then_some(NotificationStep::OutagePending)),
+            .or_else(|| {
+                awaits(AwaitedResults::StartTime).then_some(NotificationStep::OutagePending)
+            }),
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => {
             Some(delay_for_stale_results(now))
         }
         // Delay the notification while the regions recover. Skip the delay if a dependency may be
         // the cause, because users already know that the dependency or its group has failed.
-        _ if candidate.is_recovering && !has_parent_as_cause(candidate) => {
+        _ if awaits(AwaitedResults::Recovery) && !has_parent_as_cause(candidate) => {
             Some(delay_for_region_results(StoredReason::Recovering, now))
         }
         _ => Some(step_below_quorum(candidate)),
@@ -248,16 +244,16 @@ fn step_for_new_warning<'a>(
     now: Timestamp,
 ) -> NotificationStep<'a> {
     if candidate.resolved {
-        return NotificationStep::Discard {
-            explanation: StoredReason::ResolvedEarly.description(),
-        };
+        return NotificationStep::Discard { explanation: StoredReason::ResolvedEarly };
     }
     if candidate.paged {
-        return NotificationStep::Discard { explanation: "an outage alert was already sent" };
+        return NotificationStep::Discard {
+            explanation: "an outage alert was already sent".into(),
+        };
     }
     if candidate.notified_by_region {
         return NotificationStep::Discard {
-            explanation: "already covered by the alert for the offline region",
+            explanation: "already covered by the alert for the offline region".into(),
         };
     }
 
@@ -281,7 +277,7 @@ fn delay_for_parent<'a>(
     graph.find_suppression(candidate, now).map(|suppression| NotificationStep::Suppressed {
         until: suppression.until,
         reason: SuppressionReason::Parent,
-        explanation: suppression.explanation,
+        explanation: suppression.explanation.into(),
         down_parent: suppression.down_parent,
     })
 }
@@ -306,7 +302,7 @@ fn delay_for_notify_after(
     Some(NotificationStep::Suppressed {
         until: notify_at.min(now.saturating_add(RECHECK_INTERVAL)),
         reason: SuppressionReason::NotifyAfter,
-        explanation: "waiting for the alert delay (`notify_after`) to pass".to_owned(),
+        explanation: "waiting for the alert delay (`notify_after`) to pass".into(),
         down_parent: None,
     })
 }
@@ -319,7 +315,7 @@ fn delay_for_region_results(reason: StoredReason, now: Timestamp) -> Notificatio
     NotificationStep::Suppressed {
         until: now.saturating_add(TimeDelta::from_secs(1)),
         reason: SuppressionReason::Votes,
-        explanation: reason.description().to_owned(),
+        explanation: reason,
         down_parent: None,
     }
 }
@@ -336,7 +332,7 @@ fn delay_for_suppression(
     Some(NotificationStep::Suppressed {
         until: suppression.until.min(now.saturating_add(RECHECK_INTERVAL)),
         reason,
-        explanation: format!("suppressed by the {kind_label} {}", suppression.name),
+        explanation: format!("suppressed by the {kind_label} {}", suppression.name).into(),
         down_parent: None,
     })
 }

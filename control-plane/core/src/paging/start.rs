@@ -4,26 +4,18 @@
 //! to start at the reconnection. Its alert waits briefly for the verdict history to correct that.
 //! If the backlog takes longer, the message says that the outage may have started earlier.
 
-use super::PagingSnapshot;
-use crate::ids::IncidentId;
-use crate::notification::NoticeKind;
+use super::{PagingSnapshot, QueuedNotification};
 use crate::time::{TimeDelta, Timestamp};
-use std::collections::BTreeSet;
 
 /// Maximum time that an alert waits for its outage's start time, once it is due.
 const MAX_START_WAIT: TimeDelta = TimeDelta::from_secs(7);
 
 impl PagingSnapshot {
-    /// Returns the incidents whose alert should wait for the start time to be corrected. An alert
-    /// that has already been postponed for another reason doesn't wait again.
-    pub(super) fn incidents_awaiting_start(&self, now: Timestamp) -> BTreeSet<IncidentId> {
-        let waiting = self.pending_notifications.iter().filter(|notification| {
-            self.uncertain_starts.contains(&notification.incident_id)
-                && notification.pending.kind == NoticeKind::Opened
-                && !notification.pending.is_low_priority
-                && notification.suppression_reason.is_none()
-                && now.abs_diff(notification.pending.due_at) < MAX_START_WAIT
-        });
-        waiting.map(|notification| notification.incident_id).collect()
+    /// Returns `true` if the alert should wait for the start time to be corrected. An alert that has
+    /// already been postponed for another reason doesn't wait again.
+    pub(super) fn awaits_start_time(&self, alert: &QueuedNotification, now: Timestamp) -> bool {
+        self.uncertain_starts.contains(&alert.incident_id)
+            && alert.suppression_reason.is_none()
+            && now.abs_diff(alert.pending.due_at) < MAX_START_WAIT
     }
 }

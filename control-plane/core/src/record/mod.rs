@@ -7,7 +7,8 @@
 //!
 //! | File | Determines |
 //! |---|---|
-//! | `window.rs` | When outdated history is recomputed, which range is next and what remains |
+//! | `select.rs`, `window.rs` | When outdated history is recomputed, and which range is next |
+//! | `segment.rs`, `step.rs` | The outcome of recomputing that range, and what remains |
 //! | `region.rs` | The states of one region |
 //! | `rates.rs` | When a failure rate overrides the region states |
 //! | `sweep.rs` | The verdicts |
@@ -16,17 +17,26 @@
 //! | `failures.rs` | When incidents below the quorum end |
 //! | `rewrite.rs` | Which stored verdicts change |
 //! | `repair.rs` | Which incidents are missing, have the wrong time span or need a late alert |
+//! | `changes.rs` | The changes that repair those incidents |
+//! | `alerts.rs` | Which dropped alerts are sent after all |
+//! | `trust.rs` | When an agent with late results was unreliable |
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`evaluate_votes`]: crate::correlation::evaluate_votes
 
+mod alerts;
+mod changes;
 mod failures;
 mod outages;
 mod rates;
 mod region;
 mod repair;
 mod rewrite;
+mod segment;
+mod select;
+mod step;
 mod sweep;
+mod trust;
 mod unconfirmed;
 mod window;
 
@@ -37,13 +47,18 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
 use std::ops::Range;
 
+pub use changes::{IncidentPair, RepairChange, RepairSnapshot, repair_incidents};
 pub use failures::{RegionFailure, end_time_repairs};
 pub use outages::provisional_end;
 pub use rates::may_have_failure_rate;
 pub use repair::{ExistingIncident, IncidentRepair, earlier_span_repairs, plan_repairs};
 pub use rewrite::{Correction, HistoryRewrite, plan_rewrite};
+pub use segment::{ComputedSegment, PendingSegment};
+pub use select::{OFFLINE_AGENT_GRACE, RecomputeSnapshot, UncertainStart};
+pub use step::RecalculationStep;
+pub use trust::{SampledMonitor, TRUST_SAMPLE_SIZE, TrustReview};
 pub use unconfirmed::{UNCONFIRMED_POLL_INTERVAL, may_start_in_unconfirmed_failure};
-pub use window::{MAX_RESOLUTION_DELAY, RecomputeCause, RecomputeRequest, Window};
+pub use window::{RecomputeCause, RecomputeRequest, Window};
 
 /// The verdict history for a time range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -54,6 +69,10 @@ pub struct VerdictHistory {
     pub outages: Vec<Outage>,
     /// Region failures that overlap the range, in chronological order.
     pub failures: Vec<RegionFailure>,
+    /// The finished periods with a high failure rate, in chronological order.
+    pub rate_periods: Vec<Range<Timestamp>>,
+    /// The agents whose failures in the range may have been their own fault.
+    pub trust_reviews: Vec<TrustReview>,
     /// Set if an unconfirmed failure continues beyond the range. Holds the time from which the
     /// history must be computed again.
     pub unconfirmed_from: Option<Timestamp>,
@@ -68,9 +87,13 @@ pub struct Outage {
     pub started_at: Timestamp,
     /// When the outage ended, or `None` if it continues beyond the range.
     pub ended_at: Option<Timestamp>,
-    /// Whether a region was failing when the outage ended, but hasn't reached `fail_after` yet. If
-    /// it does, it counts as down from its first failure, and the outage may not have ended at all.
+    /// Whether a region had started to fail or recover when the outage ended, but hasn't confirmed
+    /// that yet. Its state would change from its first such check, which can move or undo the end.
     pub may_continue: bool,
+    /// Enough regions to reach the quorum each failed a check at or after this time, if known.
+    pub last_failed_at: Option<Timestamp>,
+    /// The monitor's alert delay when it was last down.
+    pub notify_after: TimeDelta,
     /// When every region was up again, if that happened before the next outage.
     pub all_up_at: Option<Timestamp>,
     /// The evaluation at the moment when the most regions were down.
@@ -99,6 +122,10 @@ impl Outage {
         !self.is_brief && !self.is_momentary()
     }
 
+    fn is_unconfirmed(&self) -> bool {
+        self.worst_evaluation.down < self.worst_evaluation.quorum
+    }
+
     fn is_momentary(&self) -> bool {
         self.ended_at.is_some_and(|end| end - self.started_at < MIN_NOTIFIABLE_OUTAGE)
     }
@@ -123,14 +150,17 @@ pub fn compute_history(
     let rates = rates::FailureRateTimeline::from_checks(&history, &checks);
     let mut states = region::TransitionsByRegion::new();
     let mut undecided_streaks = Vec::new();
+    let mut failures_by_region = Vec::new();
     for (region_id, checks) in checks {
         let region = region::compute_states(&history, region_id, checks, initial_verdict, window);
         states.insert(region_id, region.transitions);
+        failures_by_region.push(region.failure_times);
         undecided_streaks.extend(region.undecided_since);
     }
 
     let mut verdicts = sweep::compute_verdicts(&history, &states, &rates, stored_verdicts, window);
     for outage in &mut verdicts.outages {
+        outage.last_failed_at = outages::last_quorum_failure(outage, &failures_by_region);
         outage.may_continue = undecided_streaks.iter().any(|since| Some(*since) <= outage.ended_at);
     }
     verdicts

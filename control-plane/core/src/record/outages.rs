@@ -78,11 +78,13 @@ impl<'a> OutageFinder<'a> {
 
         let open_outage = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
         match (open_outage, current_state) {
-            (None, Some((_, worst_evaluation))) if worst_evaluation.verdict == Verdict::Down => {
+            (None, Some((spec, worst_evaluation))) if worst_evaluation.verdict == Verdict::Down => {
                 self.outages.push(Outage {
                     started_at: at,
                     ended_at: None,
                     may_continue: false,
+                    last_failed_at: None,
+                    notify_after: TimeDelta::from_millis(spec.policy.notify_after_ms()),
                     all_up_at: None,
                     worst_evaluation,
                     follows_recovery: std::mem::take(&mut self.has_recovered),
@@ -90,12 +92,20 @@ impl<'a> OutageFinder<'a> {
                     outcome: None,
                 });
             }
-            (Some(outage), Some((_, evaluation))) if evaluation.verdict == Verdict::Down => {
+            (Some(outage), Some((spec, evaluation))) if evaluation.verdict == Verdict::Down => {
+                outage.notify_after = TimeDelta::from_millis(spec.policy.notify_after_ms());
                 let previous = outage.worst_evaluation.clone();
                 outage.worst_evaluation = max_by_key(evaluation, previous, |worst| worst.down);
             }
             (Some(outage), Some((spec, evaluation)))
-                if !may_be_down(outage, &evaluation, self.states, self.is_unconfirmed, at) =>
+                if !may_be_down(
+                    outage,
+                    &evaluation,
+                    self.states,
+                    &self.failed_regions,
+                    self.is_unconfirmed,
+                    at,
+                ) =>
             {
                 // Don't count a short period of unknown status at the end as part of the outage. It
                 // occurs when one region is offline and the others recover one after another.
@@ -116,6 +126,23 @@ impl<'a> OutageFinder<'a> {
             _ => {}
         }
     }
+}
+
+/// Returns [`Outage::last_failed_at`], given the times of each region's failed checks.
+pub(super) fn last_quorum_failure(
+    outage: &Outage,
+    failures_by_region: &[Vec<Timestamp>],
+) -> Option<Timestamp> {
+    let ended_at = outage.ended_at.unwrap_or(Timestamp::MAX);
+    let mut last_failures: Vec<Timestamp> = failures_by_region
+        .iter()
+        .filter_map(|times| times[..times.partition_point(|at| *at < ended_at)].last().copied())
+        .collect();
+    last_failures.sort_unstable();
+
+    // An unconfirmed outage has fewer failing regions than the quorum.
+    let Evaluation { quorum, down, .. } = outage.worst_evaluation;
+    last_failures.into_iter().nth_back(quorum.min(down).saturating_sub(1) as usize)
 }
 
 /// Returns the end of an outage, if checks after `window` may still move it without causing another
@@ -142,7 +169,7 @@ pub fn provisional_end(
 }
 
 /// Returns the longest time that real-time evaluation can take to detect a recovery.
-fn max_recovery_time(spec: &MonitorSpec) -> TimeDelta {
+pub(super) fn max_recovery_time(spec: &MonitorSpec) -> TimeDelta {
     interval(spec).saturating_mul(i64::from(Thresholds::from_spec(spec).recover_after) + 1)
 }
 
@@ -152,6 +179,7 @@ fn may_be_down(
     outage: &Outage,
     evaluation: &Evaluation,
     states: &TransitionsByRegion,
+    failed_regions: &[FailedRegion],
     is_unconfirmed: bool,
     at: Timestamp,
 ) -> bool {
@@ -166,7 +194,17 @@ fn may_be_down(
                     .is_none_or(|data_loss| data_loss.at >= outage.started_at)
         })
     };
-    let required_count = if is_unconfirmed { 1 } else { evaluation.quorum as usize };
-    evaluation.verdict == Verdict::Unknown
-        && evaluation.regions.iter().filter(was_down).count() >= required_count
+    // An unconfirmed outage ends with the failures that it rested on.
+    let has_failed = |view: &RegionView| {
+        failed_regions
+            .iter()
+            .any(|failed| failed.region == view.region && failed.state == RegionState::Down)
+    };
+    let mut down_regions = evaluation.regions.iter().filter(was_down);
+    let has_enough = if is_unconfirmed {
+        down_regions.any(has_failed)
+    } else {
+        down_regions.count() >= evaluation.quorum as usize
+    };
+    evaluation.verdict == Verdict::Unknown && has_enough
 }

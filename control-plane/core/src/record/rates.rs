@@ -111,6 +111,16 @@ impl FailureRateTimeline {
         }
     }
 
+    pub(super) fn finished_periods(&self) -> Vec<Range<Timestamp>> {
+        let periods = self.changes.split_inclusive(|(_, rate)| rate.is_none());
+        periods
+            .filter_map(|changes| match changes {
+                [(start, _), .., (end, None)] => Some(*start..*end),
+                _ => None,
+            })
+            .collect()
+    }
+
     /// Returns the times at which a failure rate may change a region's state.
     pub(super) fn change_times(&self) -> impl Iterator<Item = Timestamp> {
         let outages = self.outages.values().flatten().filter(|_| !self.changes.is_empty());

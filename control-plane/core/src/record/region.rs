@@ -120,8 +120,10 @@ pub(super) fn proven_abilities(
 pub(super) struct RegionStates {
     /// Transitions in chronological order.
     pub(super) transitions: Vec<Transition>,
-    /// The start of the region's latest failures, if they are still too few to mark it as down.
+    /// The start of the region's latest results, if they are still too few to change its state.
     pub(super) undecided_since: Option<Timestamp>,
+    /// The start times of the failed checks that count, in chronological order.
+    pub(super) failure_times: Vec<Timestamp>,
 }
 
 /// Computes a region's states. `initial_verdict` is the verdict before the first check.
@@ -146,6 +148,7 @@ pub(super) fn compute_states(
     }
 
     let mut failing_since = None;
+    let mut failure_times = Vec::new();
     for (revision_number, mut check) in checks {
         let at = check.started_at;
         if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
@@ -154,14 +157,20 @@ pub(super) fn compute_states(
         }
         if let Some(revision) = effective_revision(history, region_id, revision_number, at) {
             failing_since = (check.outcome == Outcome::Fail).then(|| failing_since.unwrap_or(at));
+            failure_times.extend(failing_since.and(Some(at)));
             timeline.add_check(revision, check);
         }
     }
 
     timeline.advance_to(window.complete_through.min(window.read_range.end));
-    let is_undecided = timeline.last_check.is_some() && timeline.state() != RegionState::Down;
-    let undecided_since = failing_since.filter(|_| is_undecided);
-    RegionStates { transitions: timeline.transitions, undecided_since }
+    let recovering_since =
+        timeline.row.as_ref().filter(|row| row.successes > 0).and_then(|row| row.streak_started_at);
+    let undecided_since = if timeline.state() == RegionState::Down {
+        recovering_since
+    } else {
+        failing_since.filter(|_| timeline.last_check.is_some())
+    };
+    RegionStates { transitions: timeline.transitions, undecided_since, failure_times }
 }
 
 /// Returns the revision against which to evaluate a check that ran with `revision_number`.

@@ -1,11 +1,11 @@
 //! Reconciles incidents with the verdict history, so that each outage has an incident with the same
 //! time span.
 
-use super::{Outage, RecomputeCause, Window};
+use super::{ComputedSegment, Outage, RecomputeCause, Window};
 use crate::ids::IncidentId;
-use crate::paging::DroppedAlert;
 use crate::recovery::ResolutionOutcome;
 use crate::time::Timestamp;
+use std::ops::Range;
 
 /// A stored incident to compare with the verdict history.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,8 +26,6 @@ pub struct ExistingIncident {
     pub is_rate: bool,
     /// Whether the monitor stayed up throughout, with only individual regions failing or slow.
     pub is_local: bool,
-    /// Set if the incident was resolved without an outage alert, although nothing suppressed it.
-    pub dropped_alert: Option<DroppedAlert>,
 }
 
 /// A change that makes the incidents consistent with the verdict history.
@@ -44,8 +42,6 @@ pub enum IncidentRepair<'a> {
     /// Splits the open incident at a recovery that real-time evaluation missed. The incident is
     /// resolved, and a new one is opened for the `next` outage.
     Split { recovered_at: Timestamp, end: ResolutionOutcome, next: &'a Outage },
-    /// Sends the alert that real-time evaluation dropped, because the history confirms the outage.
-    SendDroppedAlert(IncidentId),
 }
 
 /// Compares the outages in a window with the incidents that overlap the window, and returns the
@@ -72,9 +68,6 @@ pub fn plan_repairs<'a>(
             cause,
         ));
         repairs.extend(repairs_for_incident(incident, retained_outages, window, cause));
-        if confirms_dropped_alert(incident, retained_outages, cause) {
-            repairs.push(IncidentRepair::SendDroppedAlert(incident.id));
-        }
         repairs.extend(earlier_outages.iter().copied().map(IncidentRepair::CreateMissing));
     }
 
@@ -133,28 +126,40 @@ pub fn earlier_span_repairs(
     earlier_outages.iter().filter_map(repair).collect()
 }
 
-/// Returns `true` if the incident's alert was dropped, although its outage deserves a notification.
-///
-/// A brief overlap between regional failures doesn't, unless late results are the reason that the
-/// alert wasn't sent while it lasted.
-fn confirms_dropped_alert(
-    incident: &ExistingIncident,
-    outages: &[&Outage],
-    cause: RecomputeCause,
-) -> bool {
-    let Some(dropped_alert) = incident.dropped_alert else { return false };
-    let were_results_late =
-        cause == RecomputeCause::LateResults || dropped_alert == DroppedAlert::AfterStaleResults;
-    let deserves_notification = |outage: &&Outage| {
-        outage.ended_at.is_some()
-            && !outage.worst_evaluation.is_failure_rate()
-            && (outage.is_notifiable() || (were_results_late && !outage.is_momentary()))
+/// Returns the corrections for resolved incidents that report a whole period of intermittent failures.
+pub(super) fn rate_span_repairs(
+    segment: &ComputedSegment,
+    incidents: &[ExistingIncident],
+) -> Vec<IncidentRepair<'static>> {
+    let repair = |period: &Range<Timestamp>| {
+        let overlapping = incidents.iter().filter(|incident| {
+            !incident.is_local
+                && incident.started_at < period.end
+                && incident.ended_at.is_none_or(|end| period.start < end)
+        });
+        let [incident] = Vec::from_iter(overlapping)[..] else { return None };
+        let ended_at = incident.ended_at?;
+
+        // The incident may also include full outages, or another period.
+        let outages = segment.all_outages().filter(|outage| overlaps(incident, outage));
+        let span = outages
+            .filter_map(|outage| Some(outage.started_at..outage.ended_at?))
+            .chain(
+                segment
+                    .rate_periods
+                    .iter()
+                    .filter(|other| other.start < ended_at && incident.started_at < other.end)
+                    .cloned(),
+            )
+            .reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))?;
+        let is_start_known = segment.rewrite_range.start <= incident.started_at.min(span.start);
+        Some(IncidentRepair::UpdateSpan {
+            incident_id: incident.id,
+            started_at: is_start_known.then_some(span.start),
+            recovered_at: Some(span.end),
+        })
     };
-    // Any later outages that follow a recovery get their own incidents.
-    let own_count = (1..outages.len())
-        .find(|index| !incident.flaps && outages[*index].follows_recovery)
-        .unwrap_or(outages.len());
-    cause != RecomputeCause::Upgrade && outages[..own_count].iter().any(deserves_notification)
+    segment.rate_periods.iter().filter_map(repair).collect()
 }
 
 /// Returns the index in `outages` of the outage that users were notified of.

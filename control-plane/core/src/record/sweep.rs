@@ -5,7 +5,7 @@ use super::outages::OutageFinder;
 use super::rates::FailureRateTimeline;
 use super::region::{TransitionsByRegion, transitions_until};
 use super::unconfirmed::{Step, mark_lasting_failures};
-use super::{VerdictHistory, Window, change_at, clip_to_range, verdict_at};
+use super::{TrustReview, VerdictHistory, Window, change_at, clip_to_range, verdict_at};
 use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict, evaluate_votes,
 };
@@ -37,6 +37,8 @@ pub(super) fn compute_verdicts(
     });
     let mut steps: Vec<Step<'_>> = steps.collect();
     let unconfirmed_from = mark_lasting_failures(&mut steps, stored_verdicts, window);
+
+    let trust_reviews = TrustReview::plan(&steps, history, window);
 
     let mut changes = Vec::new();
     let mut outage_finder = OutageFinder::new(states);
@@ -78,7 +80,14 @@ pub(super) fn compute_verdicts(
     let mut failures = failure_finder.failures;
     failures.retain(|failure| failure.ended_at.is_none_or(|at| at > start));
     let changes = clip_to_range(&changes, &window.range);
-    VerdictHistory { changes, outages, failures, unconfirmed_from }
+    VerdictHistory {
+        changes,
+        outages,
+        failures,
+        rate_periods: rates.finished_periods(),
+        trust_reviews,
+        unconfirmed_from,
+    }
 }
 
 /// Returns `true` if the regions were healthy but their responses violated the monitor's `agree`

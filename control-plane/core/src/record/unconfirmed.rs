@@ -5,8 +5,9 @@
 //! and counts against uptime however late its results arrive.
 
 use super::{Window, verdict_at};
-use crate::correlation::{Evaluation, RegionState, Scope, Thresholds, Verdict};
+use crate::correlation::{DISTRUSTED, Evaluation, RegionState, Scope, Thresholds, Verdict};
 use crate::history::History;
+use crate::ids::RegionId;
 use crate::incident::UNCONFIRMED_AFTER;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
@@ -30,6 +31,23 @@ pub(super) struct Step<'a> {
 }
 
 impl Step<'_> {
+    /// Returns the failing regions, if they reach the quorum.
+    fn quorum_regions(&self) -> Vec<RegionId> {
+        let outage =
+            self.evaluation.iter().filter(|evaluation| evaluation.verdict == Verdict::Down);
+        outage
+            .flat_map(|evaluation| evaluation.regions_in(RegionState::Down))
+            .filter_map(|region| region.region_id)
+            .collect()
+    }
+
+    fn distrusts_any(&self, region_ids: &[RegionId]) -> bool {
+        self.evaluation.iter().flat_map(|evaluation| &evaluation.regions).any(|region| {
+            region.reason.as_deref() == Some(DISTRUSTED)
+                && region.region_id.is_some_and(|id| region_ids.contains(&id))
+        })
+    }
+
     fn is_unconfirmed(&self) -> bool {
         self.evaluation.as_ref().is_some_and(|evaluation| {
             let without_data = evaluation.regions_in(RegionState::Unknown).count();
@@ -40,7 +58,7 @@ impl Step<'_> {
     }
 
     /// Returns a time by which real-time evaluation has alerted on a failure that starts with this
-    /// step. It only starts to wait once the last results of the regions without data are stale.
+    /// step. It can't do so until the last results of the regions without data are stale.
     fn alerted_by(&self) -> Timestamp {
         let stale_after =
             self.spec.map_or(TimeDelta::ZERO, |spec| Thresholds::from_spec(spec).stale_after);
@@ -50,7 +68,7 @@ impl Step<'_> {
             .flat_map(|evaluation| evaluation.regions_in(RegionState::Unknown));
         let stale_times =
             regions.filter_map(|region| Some(region.since?.saturating_add(stale_after)));
-        stale_times.fold(self.at, Timestamp::max).saturating_add(UNCONFIRMED_AFTER + ALERT_MARGIN)
+        stale_times.fold(self.at + UNCONFIRMED_AFTER, Timestamp::max).saturating_add(ALERT_MARGIN)
     }
 }
 
@@ -68,16 +86,20 @@ pub(super) fn mark_lasting_failures(
     let known_until = window.read_range.end.min(window.complete_through);
 
     let mut recompute_from = None;
+    let mut quorum_regions = Vec::new();
     let mut runs = steps.chunk_by_mut(|a, b| a.is_unconfirmed() == b.is_unconfirmed()).peekable();
     while let Some(run) = runs.next() {
         if !run[0].is_unconfirmed() {
+            quorum_regions = run.last().map(Step::quorum_regions).unwrap_or_default();
             continue;
         }
         let start = run[0].at;
         let end = runs.peek().map_or(known_until, |next| next[0].at);
 
         // The window may show only the end of a failure that an earlier window has already counted.
-        let continues_outage = was_down && start < range.start && range.start <= end;
+        let was_counted = was_down && start < range.start && range.start <= end;
+        // An outage that a quorum has seen doesn't end because one of its agents becomes unreliable.
+        let continues_outage = was_counted || run[0].distrusts_any(&quorum_regions);
         // An ongoing failure counts only after its own alert, so that its SLOs don't alert as well.
         let awaits_alert = end >= window.complete_through && end < run[0].alerted_by();
         let is_outage = continues_outage || (end - start >= UNCONFIRMED_AFTER && !awaits_alert);

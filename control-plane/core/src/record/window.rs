@@ -10,8 +10,6 @@ use crate::words::string_enum;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::ops::Range;
 
-/// Maximum time that a recovery notification waits for late results.
-pub const MAX_RESOLUTION_DELAY: TimeDelta = TimeDelta::from_secs(75);
 /// Maximum time that recomputation waits for online agents to finish sending their backlog.
 const MAX_BACKLOG_WAIT: TimeDelta = TimeDelta::from_mins(10);
 /// Maximum time that recomputation is postponed while the monitor's state keeps changing.

@@ -43,6 +43,10 @@ pub struct AssignmentState {
 }
 
 impl AssignmentState {
+    fn is_failing(&self) -> bool {
+        self.row.as_ref().is_some_and(|row| row.failures > 0)
+    }
+
     /// Returns the agent's latest observation, taking confirmation checks into account.
     fn agent_observation(
         &self,
@@ -103,18 +107,18 @@ pub struct FleetSnapshot {
 impl FleetSnapshot {
     /// Returns the IDs of the monitors that are failing for at least one agent.
     pub fn failing_monitors(&self) -> BTreeSet<MonitorId> {
-        let is_failing =
-            |entry: &&AssignmentState| entry.row.as_ref().is_some_and(|row| row.failures > 0);
-        self.assignments.iter().filter(is_failing).map(|entry| entry.monitor_id).collect()
+        self.assignments
+            .iter()
+            .filter(|entry| entry.is_failing())
+            .map(|entry| entry.monitor_id)
+            .collect()
     }
 
     /// Returns the monitors that are failing for one agent, and that another agent has since found
     /// healthy. Only such failures count against an agent, so only their networks matter.
     pub fn disputed_monitors(&self, now: Timestamp) -> Vec<MonitorId> {
         let to_disputed_id = |assignments: &[AssignmentState]| {
-            assignments
-                .iter()
-                .find(|entry| entry.row.as_ref().is_some_and(|row| row.failures > 0))?;
+            assignments.iter().find(|entry| entry.is_failing())?;
             let monitor_id = assignments.first()?.monitor_id;
             let stale_after =
                 Thresholds::from_spec(&self.monitors.get(&monitor_id)?.spec).stale_after;
@@ -231,6 +235,8 @@ pub struct TrustChanges {
     pub plan: TrustPlan,
     /// Monitors to re-evaluate because one of their agents gained or lost trust.
     pub affected_monitors: BTreeSet<MonitorId>,
+    /// The [disputed monitors](FleetSnapshot::disputed_monitors), if an agent loses trust.
+    pub disputed_monitors: Vec<MonitorId>,
     /// The monitor and region IDs assigned to agents that are trusted again.
     recovered_agent_assignments: BTreeSet<(MonitorId, RegionId)>,
     /// Agent and region names, keyed by ID.
@@ -280,6 +286,11 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
     let agents = fleet.agents.iter().map(|agent| (agent.id.clone(), agent.host_name.clone()));
     TrustChanges {
         names: agents.chain(regions).collect(),
+        disputed_monitors: if plan.to_distrust.is_empty() {
+            Vec::new()
+        } else {
+            fleet.disputed_monitors(now)
+        },
         input,
         plan,
         affected_monitors,

@@ -80,6 +80,46 @@ pub struct TrustInput {
     pub open_incidents: BTreeSet<(SubjectKind, String)>,
 }
 
+impl TrustInput {
+    /// Returns the first contradicted failure of an agent that is found to be faulty at `now`.
+    ///
+    /// `recovery_times` says when real outages of the disputed targets ended. The agent's failures were
+    /// correct until then, even if they have continued ever since.
+    pub fn fault_start(
+        &self,
+        agent_id: &str,
+        recovery_times: impl Iterator<Item = Timestamp>,
+        now: Timestamp,
+    ) -> Timestamp {
+        let trusted_agents = self.agents.iter().filter(|agent| agent.distrusted_at.is_none());
+        let comparison = FleetComparison::new(
+            self,
+            &trusted_agents.map(|agent| agent.id.as_str()).collect(),
+            now,
+        );
+        let results = comparison
+            .results_by_agent
+            .get(agent_id)
+            .into_iter()
+            .flat_map(|results| results.comparable_results());
+        let starts: BTreeSet<Timestamp> = results
+            .filter(|result| result.is_contradicted)
+            .filter_map(|result| result.observation.failing_since)
+            .collect();
+
+        // A failure that started long before the others has another cause, such as a target that
+        // blocks this agent.
+        let extend = |start: Timestamp, earlier| {
+            if start - earlier <= MAX_SUDDEN_FAILURE_AGE { earlier } else { start }
+        };
+        starts
+            .into_iter()
+            .rev()
+            .reduce(extend)
+            .map_or(now, |start| recovery_times.fold(start, Timestamp::max).min(now))
+    }
+}
+
 /// An enrolled agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agent {

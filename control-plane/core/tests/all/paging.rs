@@ -3,6 +3,7 @@
 mod dependencies;
 mod fresh_checks;
 mod last_resort;
+mod past_outages;
 
 use crate::units::{ms, ts};
 use hyperverge_control_core::correlation::{Scope, Verdict};
@@ -10,8 +11,9 @@ use hyperverge_control_core::ids::{GroupId, IncidentId, SuppressionId};
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, SuppressionKind};
 use hyperverge_control_core::paging::{
-    Candidate, Cause, CauseKind, EvidenceScope, EvidenceSelector, Group, GroupRef,
-    GroupingAttributes, Input, Parent, ParentState, PendingNotification, Plan, plan, shared_causes,
+    AlertDecision, AwaitedResults, Candidate, Cause, CauseKind, EvidenceScope, EvidenceSelector,
+    Group, GroupRef, GroupingAttributes, Input, Parent, ParentState, PendingNotification, Plan,
+    StoredReason, plan, shared_causes,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -45,12 +47,8 @@ pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
         notified_by_region: false,
         predates_upgrade: false,
         detected_late: false,
-        awaits_related_outages: false,
-        awaits_start_time: false,
-        is_recovering: false,
+        decision: Default::default(),
         has_waited_for_group: false,
-        was_fully_suppressed: false,
-        predates_suppression: false,
         group: None,
         pending: vec![pending_intent(1, Opened, NOW)],
         attributes: GroupingAttributes {
@@ -306,11 +304,14 @@ fn pending_alert_is_not_sent_once_monitor_is_no_longer_down() {
 fn outage_notification_waits_while_regions_recover() {
     let plan = plan_candidates(vec![Candidate {
         verdict: Verdict::Up,
-        is_recovering: true,
+        decision: AlertDecision::Wait(AwaitedResults::Recovery),
         ..down_candidate(1, "a.example")
     }]);
     assert_eq!((plan.announcements.len(), plan.dismissals.len()), (0, 0));
-    assert_eq!(plan.suppressions[0].explanation, "the failing regions are recovering");
+    assert_eq!(
+        plan.suppressions[0].explanation.description(),
+        "the failing regions are recovering"
+    );
 }
 
 #[test]
@@ -323,21 +324,27 @@ fn outages_of_same_monitor_are_not_grouped() {
 
 #[test]
 fn fully_silenced_outage_sends_no_notification() {
-    let resolved_outage = |was_fully_suppressed| Candidate {
+    let resolved_outage = |decision| Candidate {
         resolved: true,
-        was_fully_suppressed,
+        decision,
         pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
         ..down_candidate(1, "a.example")
     };
-    assert_eq!(plan_candidates(vec![resolved_outage(false)]).announcements.len(), 1);
-    assert_eq!(plan_candidates(vec![resolved_outage(true)]).announcements, []);
+    assert_eq!(plan_candidates(vec![resolved_outage(AlertDecision::Send)]).announcements.len(), 1);
+    assert_eq!(
+        plan_candidates(vec![resolved_outage(AlertDecision::Suppress(
+            StoredReason::EndedWhileSuppressed
+        ))])
+        .announcements,
+        []
+    );
 }
 
 #[test]
 fn silenced_outage_is_left_pending_until_its_notifications_are_due() {
     let pending_outage = Candidate {
         resolved: true,
-        was_fully_suppressed: true,
+        decision: AlertDecision::Suppress(StoredReason::EndedWhileSuppressed),
         pending: vec![
             pending_intent(1, Opened, NOW + ms(75_000)),
             pending_intent(2, Resolved, NOW + ms(75_000)),
@@ -451,7 +458,7 @@ fn incident_opened_and_resolved_during_silence_sends_no_notification() {
     let silenced_incident =
         Candidate { suppression: Some(suppression), ..down_candidate(1, "a.example") };
     let plan = plan_candidates(vec![silenced_incident.clone()]);
-    assert_eq!(plan.suppressions[0].explanation, "suppressed by the silence work");
+    assert_eq!(plan.suppressions[0].explanation.description(), "suppressed by the silence work");
 
     let resolved_incident = Candidate {
         resolved: true,

@@ -11,7 +11,6 @@ use hyperverge_control_core::history::{
     RegionAbility, RegionHistory, Revision, Revocation,
 };
 use hyperverge_control_core::ids::{IncidentId, RegionId};
-use hyperverge_control_core::paging::DroppedAlert;
 use hyperverge_control_core::record::{
     ExistingIncident, IncidentRepair, RecomputeCause, RecomputeRequest, VerdictHistory, Window,
     compute_history, earlier_span_repairs, end_time_repairs, plan_repairs, plan_rewrite,
@@ -263,7 +262,6 @@ fn second_outage_in_late_results_gets_separate_incident() {
         flaps: false,
         is_rate: false,
         is_local: false,
-        dropped_alert: None,
     }];
     let span_repair = |end: i64| IncidentRepair::UpdateSpan {
         incident_id: id,
@@ -316,7 +314,6 @@ fn open_incident_is_split_when_late_results_show_recovery() {
         flaps: false,
         is_rate: false,
         is_local: false,
-        dropped_alert: None,
     };
     let span_repair = IncidentRepair::UpdateSpan {
         incident_id: id,
@@ -372,7 +369,6 @@ fn incident_spanning_two_outages_is_trimmed_to_outage_that_alerted() {
         flaps: false,
         is_rate: false,
         is_local: false,
-        dropped_alert: None,
     };
     let outages = compute_full_history(build_history(&["..xxxx....xxx......."], &[]), 20).outages;
     let started_at = Some(10 * SECOND);
@@ -413,7 +409,6 @@ fn missed_outage_gets_incident_unless_brief() {
         flaps: false,
         is_rate: false,
         is_local: false,
-        dropped_alert: None,
     }];
     let mut history = build_history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
     let outages = compute_full_history(history.clone(), 10).outages;
@@ -463,31 +458,11 @@ fn resolved_outage(start: i64, end: i64) -> ExistingIncident {
         flaps: false,
         is_rate: false,
         is_local: false,
-        dropped_alert: None,
     }
 }
 
 #[test]
-fn dropped_alert_for_brief_overlap_is_only_sent_if_results_were_late() {
-    let mut outages = compute_full_history(build_history(&["..xxxx...."], &[]), 10).outages;
-    let mut is_sent = |is_brief, dropped_alert, cause| {
-        outages[0].is_brief = is_brief;
-        let incident = ExistingIncident { dropped_alert, ..resolved_outage(2_000, 6_000) };
-        let repair = IncidentRepair::SendDroppedAlert(incident.id);
-        plan_repairs(&outages, &[incident], &full_window(10), cause).contains(&repair)
-    };
-
-    let below_quorum = Some(DroppedAlert::BelowQuorum);
-    assert!(is_sent(false, below_quorum, RecomputeCause::StateChange));
-    assert!(!is_sent(false, None, RecomputeCause::LateResults));
-    assert!(!is_sent(false, below_quorum, RecomputeCause::Upgrade));
-    assert!(!is_sent(true, below_quorum, RecomputeCause::StateChange));
-    assert!(is_sent(true, below_quorum, RecomputeCause::LateResults));
-    assert!(is_sent(true, Some(DroppedAlert::AfterStaleResults), RecomputeCause::StateChange));
-}
-
-#[test]
-fn outage_end_is_provisional_while_region_recovers_after_edit() {
+fn outage_end_is_provisional_while_region_recovers() {
     let end_and_provisional_end = |edits: &[(i64, Value)], seconds: usize| {
         // The first region recovers first, but misses the checks that would confirm it.
         let regions = ["..xxxx.   ...", "..xxxxx......", "..xxxxx......"];
@@ -501,7 +476,7 @@ fn outage_end_is_provisional_while_region_recovers_after_edit() {
     let end = Some(ts(7 * SECOND));
     assert_eq!(end_and_provisional_end(&rename, 9), (end, end));
     assert_eq!(end_and_provisional_end(&rename, 13), (end, None));
-    assert_eq!(end_and_provisional_end(&[], 9), (end, None), "the live verdict will notice");
+    assert_eq!(end_and_provisional_end(&[], 9), (end, end), "the end can still move");
 }
 
 #[test]
@@ -536,7 +511,6 @@ fn local_incident_ends_when_failing_regions_recover() {
             flaps: false,
             is_rate: false,
             is_local,
-            dropped_alert: None,
         };
         match end_time_repairs(
             &failures,
@@ -610,7 +584,6 @@ fn history_repair_ignores_incident_after_recomputed_range() {
         flaps: false,
         is_rate: false,
         is_local: false,
-        dropped_alert: None,
     };
     assert_eq!(
         plan_repairs(&outages, &[later_incident], &full_window(6), RecomputeCause::StateChange),
@@ -722,4 +695,11 @@ proptest! {
         let TimeSpent { up, degraded, down, unknown, .. } = spent;
         prop_assert_eq!(up + degraded + down + unknown, ms(now));
     }
+}
+
+#[test]
+fn last_quorum_failure_ignores_the_region_that_fails_longest() {
+    let history = build_history(&["..xxx.....", "..xxxxx...", "..xxxxxxx."], &[]);
+    let outages = compute_full_history(history, 10).outages;
+    assert_eq!(outages[0].last_failed_at.map(|at| at.as_secs()), Some(6));
 }

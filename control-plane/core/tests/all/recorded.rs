@@ -19,8 +19,8 @@ struct RecordedDecision {
 
 fn without_wording(mut plan: Plan) -> Plan {
     plan.new_groups.iter_mut().for_each(|group| group.summary.clear());
-    plan.dismissals.iter_mut().for_each(|dismissal| dismissal.explanation.clear());
-    plan.suppressions.iter_mut().for_each(|suppression| suppression.explanation.clear());
+    plan.dismissals.iter_mut().for_each(|dismissal| dismissal.explanation = "".into());
+    plan.suppressions.iter_mut().for_each(|suppression| suppression.explanation = "".into());
     plan
 }
 

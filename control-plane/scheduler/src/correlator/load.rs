@@ -8,21 +8,19 @@ use hyperverge_control_core::correlation::accepts_extra_checks;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, PendingNotification,
-    QueuedNotification, is_certificate_related,
+    AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, QueuedNotification,
+    is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{
     load_affected_monitors, load_latest_outcomes, load_monitor_facts,
 };
 use hyperverge_control_store::groups::{self, StoredGroup};
-use hyperverge_control_store::intents::PendingNotificationRow as StoredIntent;
 use hyperverge_control_store::{
     StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, record, states,
     suppressions, target_observations, upgrades,
 };
 use hyperverge_protocol::wire;
-use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum age of a result whose IP address or certificate is used for grouping.
@@ -93,7 +91,7 @@ pub(super) async fn load_snapshot(
         suppressions: suppressions::list_active(tx, organisation_id, now).await?,
         pending_notifications: pending_notifications
             .into_iter()
-            .map(to_queued_notification)
+            .map(QueuedNotification::from)
             .collect(),
         incidents,
         monitors,
@@ -101,7 +99,7 @@ pub(super) async fn load_snapshot(
         group_wait,
         ..PagingSnapshot::default()
     };
-    load_outage_history(tx, organisation_id, &mut snapshot, &pending_ids, now).await?;
+    load_outage_history(tx, organisation_id, &mut snapshot, now).await?;
     Ok(snapshot)
 }
 
@@ -172,24 +170,6 @@ async fn load_delivery_states(
         (incident.id, best_status.copied().unwrap_or(fallback))
     };
     Ok(outages.iter().map(best_state).collect())
-}
-
-pub(super) fn to_queued_notification(
-    StoredIntent { intent, suppression_reason, suppression_phase }: StoredIntent,
-) -> QueuedNotification {
-    let pending = PendingNotification {
-        event_number: intent.event_number,
-        kind: intent.kind,
-        due_at: intent.due_at,
-        is_low_priority: intent.quiet,
-    };
-    QueuedNotification {
-        incident_id: intent.incident_id,
-        pending,
-        created_at: intent.created_at,
-        suppression_reason,
-        suppression_phase,
-    }
 }
 
 /// Loads the relevant open groups: groups that contain `incidents`, recent groups that other
@@ -272,7 +252,8 @@ async fn load_cert_fingerprints(
 
     let details = target_observations::latest_details(tx, organisation_id, ids, since).await?;
     let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
-        let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
+        let tls =
+            hyperverge_control_store::damage::decode::<wire::Details>("details", &bytes)?.tls?;
         (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))
     };
     Ok(details.into_iter().filter_map(fingerprint).collect())

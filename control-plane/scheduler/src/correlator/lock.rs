@@ -2,7 +2,7 @@
 //! the read.
 
 use super::history::load_outage_history;
-use super::load::{load_monitors, to_queued_notification};
+use super::load::load_monitors;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{PagingSnapshot, QueuedNotification};
@@ -53,7 +53,7 @@ pub(super) async fn lock_monitors(
     let versions = incidents::load_versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::list_pending_for_incidents(tx, organisation_id, ids).await?;
     let mut intents: Vec<QueuedNotification> =
-        intents.into_iter().map(to_queued_notification).collect();
+        intents.into_iter().map(QueuedNotification::from).collect();
     let current_notifications = group_by_incident(intents.iter());
 
     let has_changed = |incident: &&Incident| {
@@ -89,7 +89,7 @@ pub(super) async fn refresh_snapshot(
         load_monitors(tx, organisation_id, &incidents_by_id, &pending_monitors, false, now).await?,
     );
     snapshot.incidents.extend(incidents_by_id);
-    load_outage_history(tx, organisation_id, snapshot, &ids, now).await
+    load_outage_history(tx, organisation_id, snapshot, now).await
 }
 
 /// Returns the event number and due time of each pending notification, grouped by incident ID.

@@ -35,6 +35,9 @@ mod report;
 mod routers;
 mod trust;
 
+pub(crate) use history::load_suppression_history;
+pub(crate) use trust::load_networks;
+
 use crate::limits;
 use crate::table::CORRELATOR;
 use crate::task::{TaskContext, TaskResult, Worker};

@@ -3,6 +3,7 @@
 
 use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::limits;
+use hyperverge_control_core::history::DistrustPeriod;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::subject::SubjectKind;
@@ -68,7 +69,7 @@ async fn evaluate_snapshot(
     Ok(evaluate_trust(fleet, now))
 }
 
-async fn load_networks(
+pub(crate) async fn load_networks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -93,6 +94,17 @@ pub(super) async fn update_agents(
     let TrustPlan { to_distrust, to_trust, .. } = &changes.plan;
     if !to_distrust.is_empty() {
         agents::mark_distrusted(tx, organisation_id, to_distrust.clone(), now).await?;
+        let states =
+            states::load_verdicts(tx, organisation_id, changes.disputed_monitors.clone()).await?;
+        for agent_id in to_distrust {
+            let from = changes.input.fault_start(
+                agent_id,
+                states.values().filter_map(|state| state.outage_free_since()),
+                now,
+            );
+            let period = DistrustPeriod { agent_id: agent_id.clone(), from, until: Some(now) };
+            agents::insert_distrust_period(tx, organisation_id, &period).await?;
+        }
     }
     if !to_trust.is_empty() {
         agents::mark_trusted(tx, organisation_id, to_trust.clone(), now).await?;

@@ -1,171 +1,101 @@
 //! Writes recalculated verdict history.
 
-use super::compute::{ComputedSegment, RecalculationStep};
-use super::repair::IncidentRepairer;
+use super::repair::repair_all;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::{RecomputeRequest, UNCONFIRMED_POLL_INTERVAL};
+use hyperverge_control_core::record::RecalculationStep;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
-use hyperverge_control_store::history::MonitorSpan;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};
-use hyperverge_control_store::{StoreError, Tx, incidents, outage_tails, states};
-use std::collections::BTreeSet;
+use hyperverge_control_store::{StoreError, Tx, agents, intents, outage_tails, states};
+use std::collections::BTreeMap;
+
+/// A claimed request, and the outcome of processing it.
+pub(super) type ClaimedStep = (ClaimedRecalculation, RecalculationStep);
 
 /// Writes one organisation's recalculation steps, which must be sorted by monitor ID.
 pub(super) async fn write_steps(
     tx: &mut Tx,
-    steps: &[(ClaimedRecalculation, RecalculationStep)],
+    steps: &[ClaimedStep],
     is_upgrade: bool,
     group_wait: TimeDelta,
 ) -> Result<EvaluationSummary, StoreError> {
-    let mut summary = EvaluationSummary::default();
-    let Some((ClaimedRecalculation { organisation_id, .. }, _)) = steps.first() else {
-        return Ok(summary);
+    let Some(&(ClaimedRecalculation { organisation_id, .. }, _)) = steps.first() else {
+        return Ok(EvaluationSummary::default());
     };
-
-    lock_computed_monitors(tx, *organisation_id, steps).await?;
+    let finished_steps =
+        steps.iter().filter(|(_, step)| !matches!(step, RecalculationStep::Pending));
+    let ids = finished_steps.map(|(claim, _)| claim.monitor_id).collect();
+    states::lock_only(tx, organisation_id, ids).await?;
     let now = tx.now().await?;
+
+    // Newer results invalidate a claim. A preview still applies, because it is provisional anyway.
     let ids = steps.iter().map(|(claim, _)| claim.monitor_id).collect();
-    let claimed_monitor_ids =
-        record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
+    let claimed_ids = record::lock_valid_claims(tx, organisation_id, is_upgrade, ids).await?;
+    let valid_steps: Vec<&ClaimedStep> = steps
+        .iter()
+        .filter(|(claim, step)| {
+            claimed_ids.contains(&claim.monitor_id) || matches!(step, RecalculationStep::Preview(_))
+        })
+        .collect();
 
-    let outage_spans =
-        rewrite_history(tx, *organisation_id, steps, &claimed_monitor_ids, now).await?;
-
-    let incidents_by_monitor = record::load_incidents(tx, *organisation_id, &outage_spans).await?;
-    let ids = incidents_by_monitor.values().flatten().map(|incident| incident.id).collect();
-    let loaded_incidents = incidents::get_many(tx, *organisation_id, ids).await?;
-    let stored_incidents =
-        &loaded_incidents.into_iter().map(|incident| (incident.id, incident)).collect();
-
-    let mut completed_monitors = Vec::new();
-    let mut remaining_work = Vec::new();
-    for (claim, step) in steps {
-        let existing_incidents =
-            incidents_by_monitor.get(&claim.monitor_id).map(Vec::as_slice).unwrap_or_default();
-        if let RecalculationStep::Preview(segment) = step {
-            let summary = &mut summary;
-            IncidentRepairer { claim, segment, stored_incidents, group_wait, now, summary }
-                .repair_awaited_times(tx, existing_incidents)
-                .await?;
-            completed_monitors.push((claim.monitor_id, Timestamp::MAX));
-        }
-        if !claimed_monitor_ids.contains(&claim.monitor_id) {
-            continue;
-        }
-
-        let request = claim.mark;
-        let remainder = match step {
-            RecalculationStep::Pending | RecalculationStep::Preview(_) => {
-                Some((request, request.retry_at(now)))
-            }
-            RecalculationStep::Empty => None,
-            RecalculationStep::Computed(segment) => {
-                let ComputedSegment { window, rewrite, .. } = &**segment;
-                let summary = &mut summary;
-                IncidentRepairer { claim, segment, stored_incidents, group_wait, now, summary }
-                    .repair(tx, existing_incidents)
-                    .await?;
-                let remaining = request.remainder(window, rewrite);
-                remaining.map(|remaining| (remaining, next_step_at(segment, &remaining, now)))
-            }
-        };
-
-        if !is_upgrade {
-            let end = completed_through(step, request, remainder.is_some());
-            completed_monitors.extend(end.map(|end| (claim.monitor_id, end)));
-        }
-        remaining_work.push((claim.monitor_id, remainder));
-    }
-
-    record::finish_claims(tx, *organisation_id, is_upgrade, &remaining_work).await?;
+    rewrite_history(tx, organisation_id, &valid_steps, now).await?;
+    let mut summary = repair_all(tx, organisation_id, &valid_steps, group_wait, now).await?;
     summary.queued_notifications +=
-        record::release_recoveries(tx, *organisation_id, &completed_monitors).await? as usize;
+        release_notifications(tx, organisation_id, &valid_steps).await?;
+
+    let remaining_work: Vec<_> = steps
+        .iter()
+        .filter(|(claim, _)| claimed_ids.contains(&claim.monitor_id))
+        .map(|(claim, step)| (claim.monitor_id, step.remaining_work(claim.mark, now)))
+        .collect();
+    record::finish_claims(tx, organisation_id, is_upgrade, &remaining_work).await?;
     Ok(summary)
 }
 
-fn next_step_at(
-    segment: &ComputedSegment,
-    remaining: &RecomputeRequest,
-    now: Timestamp,
-) -> Timestamp {
-    if !segment.window.is_last() {
-        now
-    } else if segment.is_unconfirmed && segment.window.range.end >= remaining.until {
-        remaining.retry_at(now).max(now + UNCONFIRMED_POLL_INTERVAL)
-    } else {
-        remaining.retry_at(now)
-    }
-}
-
-async fn lock_computed_monitors(
-    tx: &mut Tx,
-    organisation_id: OrganisationId,
-    steps: &[(ClaimedRecalculation, RecalculationStep)],
-) -> Result<(), StoreError> {
-    let computed_steps = steps.iter().filter(|(_, step)| {
-        matches!(step, RecalculationStep::Computed(_) | RecalculationStep::Preview(_))
-    });
-    states::lock_only(
-        tx,
-        organisation_id,
-        computed_steps.map(|(claim, _)| claim.monitor_id).collect(),
-    )
-    .await?;
-    Ok(())
-}
-
-/// Writes the computed history of the monitors that are still claimed. Returns the spans in which
-/// incidents may need repair.
 async fn rewrite_history(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    steps: &[(ClaimedRecalculation, RecalculationStep)],
-    claimed_monitor_ids: &BTreeSet<MonitorId>,
+    steps: &[&ClaimedStep],
     now: Timestamp,
-) -> Result<Vec<MonitorSpan>, StoreError> {
-    let mut outage_spans = Vec::new();
+) -> Result<(), StoreError> {
     let mut rewrites = Vec::new();
     let mut tails = Vec::new();
+    let mut settle_deadlines = BTreeMap::new();
     for (claim, step) in steps {
-        let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step
-        else {
-            continue;
-        };
-        let outage_start = computed
-            .earlier_outages
-            .iter()
-            .chain(&computed.outages)
-            .next()
-            .map(|first| first.started_at);
-        let failure_end = computed.failures.iter().find_map(|failure_end| failure_end.ended_at);
-        outage_spans.extend(
-            outage_start.into_iter().chain(failure_end).min().map(|start| claim.span(start..now)),
-        );
-        if matches!(step, RecalculationStep::Computed(_))
-            && claimed_monitor_ids.contains(&claim.monitor_id)
-        {
-            let span = claim.span(computed.rewrite_range.clone());
-            rewrites.push((span, &computed.rewrite));
-            tails.push((span, computed.outage_tails.as_slice()));
+        if let RecalculationStep::Computed(segment) = step {
+            let span = claim.span(segment.rewrite_range.clone());
+            rewrites.push((span, &segment.rewrite));
+            tails.push((span, segment.outage_tails.as_slice()));
+            settle_deadlines.extend(segment.settles_by().map(|at| (claim.monitor_id, at)));
+        } else if let RecalculationStep::Distrusted(periods) = step {
+            for period in periods {
+                agents::insert_distrust_period(tx, organisation_id, period).await?;
+            }
         }
     }
+
+    record::shorten_settling(tx, organisation_id, &settle_deadlines).await?;
     record::write_history(tx, organisation_id, &rewrites, now).await?;
-    outage_tails::replace(tx, organisation_id, &tails).await?;
-    Ok(outage_spans)
+    outage_tails::replace(tx, organisation_id, &tails).await
 }
 
-/// Returns the time up to which recovery notifications can be released after `step`, if any.
-fn completed_through(
-    step: &RecalculationStep,
-    request: RecomputeRequest,
-    has_remainder: bool,
-) -> Option<Timestamp> {
-    match step {
-        _ if !has_remainder => Some(Timestamp::MAX),
-        RecalculationStep::Computed(segment) if request.is_covered_by(&segment.window) => {
-            Some(segment.window.range.end)
-        }
-        _ => None,
+/// Releases the notifications that were waiting for these steps, and returns their number.
+async fn release_notifications(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    steps: &[&ClaimedStep],
+) -> Result<usize, StoreError> {
+    let (ids, ends): (Vec<MonitorId>, Vec<Timestamp>) = steps
+        .iter()
+        .filter_map(|(claim, step)| Some((claim.monitor_id, step.releases_through(claim.mark)?)))
+        .unzip();
+    let mut by_monitor = record::load_deferred_notifications(tx, organisation_id, &ids).await?;
+
+    let mut requests = Vec::new();
+    for (id, end) in ids.iter().zip(ends) {
+        let notifications = by_monitor.remove(id).into_iter().flatten();
+        requests.extend(notifications.filter_map(|deferred| deferred.release(end)));
     }
+    intents::reschedule(tx, organisation_id, &requests).await?;
+    Ok(requests.len())
 }

@@ -8,13 +8,14 @@ mod apply;
 mod compute;
 mod parts;
 mod repair;
+mod trust;
 
 use crate::limits::{RECALCULATION_BATCH_SIZE, RECALCULATION_TIME_BUDGET, UPGRADE_TIME_BUDGET};
 use crate::table::RECORD;
 use crate::task::Backlog;
-use compute::RecalculationStep;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
+use hyperverge_control_core::record::RecalculationStep;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};

@@ -46,7 +46,7 @@ pub fn reset_monitors<'a>(
             changed_verdicts: locked_states.len(),
             ..EvaluationSummary::default()
         };
-        let mut recovery_times: BTreeMap<MonitorId, Timestamp> = locked_states
+        let recovery_times: BTreeMap<MonitorId, Timestamp> = locked_states
             .iter()
             .filter_map(|state| Some((state.monitor_id, state.recovered_at?)))
             .collect();
@@ -92,8 +92,10 @@ pub fn reset_monitors<'a>(
 
                 let subject = Subject { kind, id, name: name.clone() };
                 let track = incident.track;
-                let recovered_at =
-                    recovery_times.remove(&monitor_id).filter(|at| *at > incident.started_at);
+                let recovered_at = recovery_times
+                    .get(&monitor_id)
+                    .copied()
+                    .filter(|at| open_incident.is_outage() && *at > incident.started_at);
                 let incident = Some(incident);
                 changes.push(NewChange {
                     subject,

@@ -24,8 +24,8 @@ pub use keys::{
 pub use lanes::{Batch, LaneCursor, advance_lane, find_batch, lane_cursors};
 pub use leaving::{record_shutdown, set_draining};
 pub use presence::{
-    AgentHello, Heartbeat, list_heartbeats, list_trust_states, lock_processes, mark_distrusted,
-    mark_offline, mark_online, mark_trusted, start_session,
+    AgentHello, Heartbeat, insert_distrust_period, list_heartbeats, list_trust_states,
+    lock_processes, mark_distrusted, mark_offline, mark_online, mark_trusted, start_session,
 };
 pub use reports::{SessionReport, store_reports};
 

@@ -6,6 +6,7 @@
 use super::AgentState;
 use crate::limits::{AGENT_RECONNECT_WARMUP, AGENT_WARMUP};
 use crate::{StoreError, Tx, from_row, params, to_json_column};
+use hyperverge_control_core::history::DistrustPeriod;
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 use hyperverge_control_core::shared_key::RecentProcesses;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -144,6 +145,22 @@ pub async fn mark_distrusted(
 
     tx.execute(update_agents, params![organisation_id, now, agent_ids.clone()]).await?;
     tx.execute(insert_history, params![organisation_id, now, agent_ids]).await.map(drop)
+}
+
+/// Stores a past period in which an agent turns out to have been unreliable. If two periods start
+/// at the same time, the longer one is kept.
+pub async fn insert_distrust_period(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    period: &DistrustPeriod,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO discredits (organisation_id, agent_id, lost_at, regained_at, is_retroactive)
+        VALUES ($1, $2, $3, $4, TRUE)
+        ON CONFLICT (organisation_id, agent_id, lost_at) DO UPDATE SET regained_at = excluded.regained_at
+        WHERE discredits.regained_at < excluded.regained_at";
+    tx.execute(SQL, params![organisation_id, &period.agent_id, period.from, period.until])
+        .await
+        .map(drop)
 }
 
 /// Marks the given agents as trusted again, starting at `now`.

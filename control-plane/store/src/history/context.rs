@@ -1,7 +1,7 @@
 //! Loads which agents were assigned to a monitor in the past, and which agents' results counted
 //! towards its status.
 
-use super::{MonitorSpan, distrust_periods, load_regions};
+use super::{MonitorSpan, TrustView, distrust_periods, load_regions};
 use crate::{Row, StoreError, Tx, assignments, encode_json_rows, encode_json_uuid, votes};
 use crate::{from_row, params};
 use hyperverge_control_core::history::{History, PastAssignment};
@@ -17,6 +17,7 @@ const MAX_ASSIGNMENTS: i64 = 10_000;
 pub(crate) async fn load_context(
     tx: &mut Tx,
     spans: &[MonitorSpan],
+    view: TrustView,
 ) -> Result<Vec<History>, StoreError> {
     let Some(&MonitorSpan { organisation_id, from, .. }) =
         spans.iter().min_by_key(|span| span.from)
@@ -27,7 +28,8 @@ pub(crate) async fn load_context(
 
     let mut assignments = load_assignments(tx, organisation_id, spans).await?;
     let agents = distinct_agent_ids(assignments.values().flatten());
-    let all_faulty_periods = distrust_periods(tx, organisation_id, agents, from, until).await?;
+    let all_faulty_periods =
+        distrust_periods(tx, organisation_id, agents, from, until, view).await?;
     let regions = load_regions(tx, organisation_id).await?;
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
     let mut eligibility_by_monitor =

@@ -69,7 +69,8 @@ pub async fn load_span(
     arrivals.sort_by_key(|arrival| arrival.received_at);
 
     let revisions = load_revisions(tx, span.organisation_id, span.monitor_id, span.until).await?;
-    let context = load_context(tx, &[span]).await?.pop().unwrap_or_default();
+    let context =
+        load_context(tx, &[span], super::TrustView::Live).await?.pop().unwrap_or_default();
     Ok((History { arrivals, revisions, ..context }, stats))
 }
 

@@ -40,6 +40,15 @@ pub use revisions::{load_revisions, load_revisions_by_monitor};
 /// kept.
 const MAX_DISTRUST_PERIODS: i64 = 1_000;
 
+/// Selects what is known about the agents' trust in the past.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TrustView {
+    /// What live evaluation knew at the time, which replays must reproduce.
+    Live,
+    /// Also the faults that were only recognised afterwards.
+    Hindsight,
+}
+
 /// Returns the periods overlapping `from..=until` in which the given agents were marked as faulty.
 pub async fn distrust_periods(
     tx: &mut Tx,
@@ -47,12 +56,21 @@ pub async fn distrust_periods(
     agent_ids: Vec<String>,
     from: Timestamp,
     until: Timestamp,
+    view: TrustView,
 ) -> Result<Vec<DistrustPeriod>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT agent_id, lost_at, regained_at FROM discredits
         WHERE organisation_id = $1 AND lost_at <= $3
-            AND (regained_at IS NULL OR regained_at >= $2) AND agent_id ", texts "$4",
+            AND (regained_at IS NULL OR regained_at >= $2)
+            AND (NOT is_retroactive OR $6) AND agent_id ", texts "$4",
         " ORDER BY lost_at DESC, agent_id LIMIT $5");
-    let values = params![organisation_id, from, until, agent_ids, MAX_DISTRUST_PERIODS];
+    let values = params![
+        organisation_id,
+        from,
+        until,
+        agent_ids,
+        MAX_DISTRUST_PERIODS,
+        view == TrustView::Hindsight
+    ];
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .rev()

@@ -2,14 +2,15 @@
 
 use super::ClaimedRecalculation;
 use crate::history::{MonitorSpan, group_by_monitor, spans_to_json};
-use crate::{Row, StoreError, Tx, to_json_column};
-use crate::{from_row, params};
+use crate::{
+    Row, StoreError, Tx, encode_json_rows, encode_json_uuid, from_row, params, to_json_column,
+};
 use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::CorrectedSpan;
-use hyperverge_control_core::paging::{DroppedAlert, StoredReason};
 use hyperverge_control_core::record::ExistingIncident;
 use hyperverge_control_core::time::Timestamp;
+use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Maximum number of incidents loaded per monitor in one recalculation step. A step has too few
@@ -38,32 +39,17 @@ pub async fn load_incidents(
                     AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at,
             NOT EXISTS (SELECT 1 FROM incident_events e
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
-                    AND e.verdict <> 'up') AS is_local,
-            COALESCE(p.outcome, CASE WHEN p.quiet THEN $4 END) AS alert_outcome,
-            p.hold_reason AS alert_delay
+                    AND e.verdict <> 'up') AS is_local
         FROM listed l CROSS JOIN incidents i
-        LEFT JOIN page_intents p ON p.organisation_id = i.organisation_id AND p.incident_id = i.id
-            AND i.resolved_at IS NOT NULL AND NOT i.paged
-            AND p.event_number = (SELECT MAX(o.event_number) FROM page_intents o
-                WHERE o.organisation_id = i.organisation_id AND o.incident_id = i.id
-                    AND o.kind = 'opened' AND (NOT o.quiet OR EXISTS (SELECT 1 FROM incident_events e
-                        WHERE e.organisation_id = o.organisation_id AND e.incident_id = o.incident_id
-                            AND e.number = o.event_number AND e.verdict = 'unknown' AND e.scope = 'local')))
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
             AND i.track <> 'certificate'
             AND COALESCE(i.resolved_at, l.from_at) >= l.from_at AND +i.started_at <= l.until_at) k
         WHERE place <= $3 ORDER BY place");
-    // The pending alert of a resolved unconfirmed outage is about to be dropped with this outcome.
-    let pending_outcome = StoredReason::ResolvedEarly.key();
-    let values = params![organisation_id, spans_to_json(spans), MAX_INCIDENTS, pending_outcome];
+    let values = params![organisation_id, spans_to_json(spans), MAX_INCIDENTS];
     let parse_row = |row: &Row| {
-        let alert_outcome: Option<String> = row.get("alert_outcome")?;
-        let alert_delay: Option<String> = row.get("alert_delay")?;
         Ok(from_row!(row => ExistingIncident {
             get: id, started_at, ended_at, last_down_at, notified_at, flaps, is_local;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
-                dropped_alert: alert_outcome
-                    .and_then(|outcome| DroppedAlert::from_request(&outcome, alert_delay.as_deref())),
         }))
     };
     group_by_monitor(&tx.fetch_all(sql, values).await?, parse_row)
@@ -98,25 +84,6 @@ pub async fn correct_incident(
     tx.execute(INSERT_EVENT, params![organisation_id, id, now, event]).await.map(drop)
 }
 
-/// Makes a resolved incident's last outage alert and its recovery notification pending again, so
-/// that they are sent as one message at `due_at`. The caller must have locked the monitor.
-pub async fn requeue_alert(
-    tx: &mut Tx,
-    organisation_id: OrganisationId,
-    id: IncidentId,
-    due_at: Timestamp,
-) -> Result<(), StoreError> {
-    const SQL: &str = "UPDATE page_intents
-        SET settled_at = NULL, outcome = NULL, hold_reason = NULL, quiet = FALSE, due_at = $3
-        WHERE organisation_id = $1 AND incident_id = $2
-            AND (kind = 'resolved' OR event_number = (SELECT MAX(o.event_number) FROM page_intents o
-                WHERE o.organisation_id = $1 AND o.incident_id = $2
-                    AND o.kind = 'opened' AND (NOT o.quiet OR EXISTS (SELECT 1 FROM incident_events e
-                        WHERE e.organisation_id = o.organisation_id AND e.incident_id = o.incident_id
-                            AND e.number = o.event_number AND e.verdict = 'unknown' AND e.scope = 'local'))))";
-    tx.execute(SQL, params![organisation_id, id, due_at]).await.map(drop)
-}
-
 /// Sets or clears the recovery time of a monitor's open incident, unless the monitor is down again.
 pub async fn set_recovered_at(
     tx: &mut Tx,
@@ -126,4 +93,23 @@ pub async fn set_recovered_at(
     const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";
     tx.execute(SQL, params![claim.organisation_id, claim.monitor_id, recovered_at]).await.map(drop)
+}
+
+/// Makes each monitor's flapping incident resolve by the given time, if it is waiting for longer.
+pub async fn shorten_settling(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    deadlines: &BTreeMap<MonitorId, Timestamp>,
+) -> Result<(), StoreError> {
+    if deadlines.is_empty() {
+        return Ok(());
+    }
+
+    let sql = crate::with_rows_sql!(tx, "$2", [id uuid, until_at bigint],
+        "UPDATE monitor_states SET hold_until = l.until_at, unchanged_until = 0 FROM listed l
+        WHERE organisation_id = $1 AND monitor_id = l.id AND +hold_until > l.until_at",
+        hint "monitor_id IN (SELECT id FROM listed)");
+    let rows =
+        deadlines.iter().map(|(id, at)| json!({ "id": encode_json_uuid(*id), "until_at": at }));
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }

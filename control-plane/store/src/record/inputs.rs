@@ -3,11 +3,10 @@
 use super::ClaimedRecalculation;
 use crate::history::{self, MIN_UNIX_TIME, MonitorSpan, group_by_monitor, spans_to_json};
 use crate::results::{self, Direction};
-use crate::{StoreError, Tx, series};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, from_row, params, series};
 use hyperverge_control_core::history::{CountedSuccesses, History, ReceivedReport};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::record::Window;
+use hyperverge_control_core::record::{TRUST_SAMPLE_SIZE, TrustReview, Window};
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_protocol::wire::MissedReason;
 use std::collections::BTreeMap;
@@ -140,7 +139,7 @@ pub async fn load_context(
     }
 
     let spans = read_spans(organisation_id, windows);
-    let mut histories = history::load_context(tx, &spans).await?;
+    let mut histories = history::load_context(tx, &spans, history::TrustView::Hindsight).await?;
     let mut successes = load_aggregated_successes(tx, organisation_id, &spans).await?;
     for (span, history) in spans.iter().zip(&mut histories) {
         history.successes = successes.remove(&span.monitor_id).unwrap_or_default();
@@ -186,4 +185,21 @@ async fn load_aggregated_successes(
     group_by_monitor(&rows, |row| {
         Ok(from_row!(row => CountedSuccesses { get: region_id, revision, first_slot, last_slot; }))
     })
+}
+
+/// Returns a random sample of the monitors that the agent checked during the review's span.
+pub async fn sample_agent_monitors(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    review: &TrustReview,
+) -> Result<Vec<MonitorId>, StoreError> {
+    const SQL: &str = "SELECT monitor_id FROM (
+            SELECT monitor_id FROM assignments WHERE organisation_id = $1 AND agent_id = $2
+                AND ended_at IS NULL AND assigned_at <= $3
+            UNION SELECT monitor_id FROM assignments WHERE organisation_id = $1 AND agent_id = $2
+                AND ended_at > $3 AND assigned_at <= $3
+        ) AS checked ORDER BY random() LIMIT $4";
+    let values =
+        params![organisation_id, &review.agent_id, review.span.start, TRUST_SAMPLE_SIZE as i64];
+    tx.fetch_as(SQL, values, |row| row.get("monitor_id")).await
 }

@@ -25,14 +25,17 @@ mod starts;
 pub use claims::{finish_claims, lock_valid_claims};
 pub use completeness::{is_incomplete, load_completeness};
 pub use corrections::{correction_at, write_history};
-pub use incidents::{correct_incident, load_incidents, requeue_alert, set_recovered_at};
-pub use inputs::{load_arrivals, load_context, load_watermarks, next_check_at, retention_start};
+pub use incidents::{correct_incident, load_incidents, set_recovered_at, shorten_settling};
+pub use inputs::{
+    load_arrivals, load_context, load_watermarks, next_check_at, retention_start,
+    sample_agent_monitors,
+};
 pub use marks::{
     ClaimedRecalculation, RecalculationReason, any_due, claim, has_late_results_due,
     mark_all_outdated, mark_outdated,
 };
 pub use recoveries::{
-    DeferredRecovery, ResolvedIncident, defer_recoveries, expedite_recoveries,
-    load_deferred_recoveries, release_recoveries,
+    ResolvedIncident, defer_recoveries, expedite_recoveries, find_uncertain_durations,
+    find_with_late_results, load_deferred_notifications,
 };
-pub use starts::{UncertainStart, load_uncertain_starts, prioritise_uncertain_starts};
+pub use starts::{load_uncertain_starts, prioritise_uncertain_starts};

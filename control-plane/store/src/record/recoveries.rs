@@ -1,20 +1,14 @@
 //! Delays recovery notifications until the outage's duration is known from the monitor's
 //! recalculated history.
 
-use super::ClaimedRecalculation;
-use crate::history::spans_to_json;
-use crate::params;
-use crate::{Row, StoreError, Tx, encode_json_rows};
+use crate::history::{MonitorSpan, group_by_monitor};
+use crate::incidents::Incident;
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, intents, params};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::paging::StoredReason;
-use hyperverge_control_core::record::MAX_RESOLUTION_DELAY;
-use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_core::paging::{DeferredNotification, QueuedNotification, StoredReason};
+use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-
-const SUPPRESSION_REASON: &str = StoredReason::AwaitingRecoveryTime.key();
-/// Maximum further delay for a recovery notification once the monitor's next outage has started.
-const EXPEDITED_DELAY: TimeDelta = TimeDelta::from_secs(3);
 
 /// An incident that has just resolved.
 #[derive(Debug, Clone, Copy)]
@@ -40,45 +34,38 @@ pub async fn defer_recoveries(
         return Ok(());
     }
 
-    // Add the delay to the existing due time instead of replacing it. When the delay is lifted, a
-    // new incident's notification must still wait to be grouped with related incidents.
-    let defer_notifications = crate::in_list_sql!(tx, "UPDATE page_intents SET hold_reason = $4,
-            due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
-        WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
-
     let monitor_ids: Vec<MonitorId> =
         incidents.iter().map(|incident| incident.monitor_id).collect();
     let late_monitor_ids = find_with_late_results(tx, organisation_id, monitor_ids).await?;
 
     let deferred_incidents = incidents.iter().filter(|incident| {
-        incident.is_uncertain || late_monitor_ids.contains(&incident.monitor_id)
+        incident.is_uncertain || late_monitor_ids.contains_key(&incident.monitor_id)
     });
     let (incident_ids, monitor_ids): (Vec<IncidentId>, _) =
         deferred_incidents.map(|incident| (incident.incident_id, incident.monitor_id)).unzip();
     if !incident_ids.is_empty() {
-        tx.execute(
-            defer_notifications,
-            params![organisation_id, now, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, incident_ids],
-        )
-        .await?;
+        let rows = intents::list_pending_for_incidents(tx, organisation_id, incident_ids).await?;
+        let requests: Vec<_> =
+            rows.into_iter().map(|row| QueuedNotification::from(row).defer(now)).collect();
+        intents::reschedule(tx, organisation_id, &requests).await?;
         prioritise_recalculation(tx, organisation_id, monitor_ids).await?;
     }
     Ok(())
 }
 
-/// Returns the given monitors that have late results which their history doesn't include yet.
-pub(super) async fn find_with_late_results(
+/// Returns the start of the late results that each monitor's history doesn't include yet.
+pub async fn find_with_late_results(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeSet<MonitorId>, StoreError> {
+) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
     if monitor_ids.is_empty() {
-        return Ok(BTreeSet::new());
+        return Ok(BTreeMap::new());
     }
-    let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM outdated_records
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id, from_at FROM outdated_records
         WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    rows.iter().map(|row| Ok((row.get("monitor_id")?, row.get("from_at")?))).collect()
 }
 
 pub(super) async fn prioritise_recalculation(
@@ -91,95 +78,85 @@ pub(super) async fn prioritise_recalculation(
     tx.execute(sql, params![organisation_id, monitor_ids]).await.map(drop)
 }
 
-/// Shortens the delay on the monitors' deferred recovery notifications, leaving just enough time to
-/// process stored results.
+/// Shortens the delay on the monitors' deferred notifications, leaving just enough time to process
+/// stored results.
 pub async fn expedite_recoveries(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    if monitor_ids.is_empty() {
+    let by_monitor = load_deferred_notifications(tx, organisation_id, monitor_ids).await?;
+    let requests: Vec<_> =
+        by_monitor.into_values().flatten().filter_map(|deferred| deferred.expedite(now)).collect();
+    if requests.is_empty() {
         return Ok(());
     }
-    let sql = crate::in_list_sql!(tx, "UPDATE page_intents SET due_at = $2
-        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3 AND due_at > $2
-            AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
-                AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
-    let subject_ids: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
-    if tx
-        .execute(
-            sql,
-            params![organisation_id, now + EXPEDITED_DELAY, SUPPRESSION_REASON, subject_ids],
-        )
-        .await?
-        > 0
-    {
-        prioritise_recalculation(tx, organisation_id, monitor_ids.to_vec()).await?;
-    }
-    Ok(())
+
+    intents::reschedule(tx, organisation_id, &requests).await?;
+    prioritise_recalculation(tx, organisation_id, monitor_ids.to_vec()).await
 }
 
-/// A recovery notification that is waiting for verdict history to be recalculated.
-#[derive(Debug, Clone, Copy)]
-pub struct DeferredRecovery {
-    /// The current best estimate of when the outage ended.
-    pub ended_at: Timestamp,
-    /// Whether the notification is due, so that recalculation can no longer wait for agents.
-    pub is_due: bool,
-}
-
-/// Returns the longest-deferred recovery notification for each claimed monitor.
-pub async fn load_deferred_recoveries(
+/// Returns the notifications that [`defer_recoveries`] has delayed, keyed by monitor ID.
+pub async fn load_deferred_notifications(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    claims: &[ClaimedRecalculation],
-    now: Timestamp,
-) -> Result<BTreeMap<MonitorId, DeferredRecovery>, StoreError> {
+    monitor_ids: &[MonitorId],
+) -> Result<BTreeMap<MonitorId, Vec<DeferredNotification>>, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+
     let sql = crate::with_rows_sql!(tx, "$3", [monitor_id uuid, subject_id text],
-        "SELECT l.monitor_id, MIN(+p.due_at) AS due_at,
-            MAX(COALESCE(i.recovered_at, i.resolved_at, 0)) AS ended_at
+        "SELECT l.monitor_id, p.*, COALESCE(i.recovered_at, i.resolved_at, 0) AS ended_at
         FROM listed l CROSS JOIN incidents i CROSS JOIN page_intents p
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
-            AND p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
-            AND p.hold_reason = $2
-        GROUP BY l.monitor_id");
-
-    let spans: Vec<_> = claims.iter().map(|claim| claim.span(Timestamp::UNIX_EPOCH..now)).collect();
+            AND p.organisation_id = $1 AND p.incident_id = i.id AND +p.settled_at IS NULL
+            AND p.hold_reason = $2");
+    let monitors = monitor_ids
+        .iter()
+        .map(|id| json!({ "monitor_id": encode_json_uuid(*id), "subject_id": id }));
+    let reason = StoredReason::AwaitingRecoveryTime;
     let rows = tx
-        .fetch_all(sql, params![organisation_id, SUPPRESSION_REASON, spans_to_json(&spans)])
+        .fetch_all(sql, params![organisation_id, reason.key(), encode_json_rows(monitors)])
         .await?;
-    let parse_row = |row: &Row| {
-        let is_due = row.get::<Timestamp>("due_at")? <= now + EXPEDITED_DELAY;
-        Ok((row.get("monitor_id")?, DeferredRecovery { ended_at: row.get("ended_at")?, is_due }))
-    };
-    rows.iter().map(parse_row).collect()
+    group_by_monitor(&rows, |row| {
+        let request = intents::pending_notification_from_row(row)?.into();
+        Ok(DeferredNotification { request, ended_at: row.get("ended_at")? })
+    })
 }
 
-/// Releases the notifications delayed by [`defer_recoveries`], and returns how many were released.
-///
-/// A notification is released once the monitor's history has been calculated up to the recovery.
-/// `calculated_until` gives the end of each monitor's calculated history.
-pub async fn release_recoveries(
+/// Returns the resolved incidents whose duration may still be corrected by late results.
+pub async fn find_uncertain_durations(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    calculated_until: &[(MonitorId, Timestamp)],
-) -> Result<u64, StoreError> {
-    if calculated_until.is_empty() {
-        return Ok(0);
+    incidents: &BTreeMap<IncidentId, Incident>,
+    now: Timestamp,
+) -> Result<BTreeSet<IncidentId>, StoreError> {
+    let resolved = || {
+        incidents.values().filter_map(|incident| {
+            Some((incident, incident.resolved_at.and(incident.monitor_id())?))
+        })
+    };
+    let starts: BTreeMap<MonitorId, Timestamp> =
+        resolved().map(|(incident, id)| (id, incident.started_at)).collect();
+    if starts.is_empty() {
+        return Ok(BTreeSet::new());
     }
-    let sql = crate::with_rows_sql!(tx, "$4", [subject_id text, until_at bigint],
-        "UPDATE page_intents SET due_at = due_at - $2, hold_reason = NULL
-        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
-            AND incident_id IN (SELECT i.id FROM listed l CROSS JOIN incidents i
-                WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor'
-                    AND i.subject_id = l.subject_id
-                    AND COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
-    let rows =
-        calculated_until.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
-    tx.execute(
-        sql,
-        params![organisation_id, MAX_RESOLUTION_DELAY, SUPPRESSION_REASON, encode_json_rows(rows)],
-    )
-    .await
+
+    let spans: Vec<_> = starts
+        .iter()
+        .map(|(&monitor_id, &from)| MonitorSpan { organisation_id, monitor_id, from, until: now })
+        .collect();
+    let watermarks =
+        super::load_watermarks(tx, organisation_id, &spans, Timestamp::UNIX_EPOCH).await?;
+    let watermarks: BTreeMap<&MonitorId, Timestamp> = starts.keys().zip(watermarks).collect();
+    let late_starts =
+        find_with_late_results(tx, organisation_id, starts.keys().copied().collect()).await?;
+    Ok(resolved()
+        .filter(|(incident, id)| {
+            incident.is_duration_uncertain(watermarks[id], late_starts.get(id).copied(), now)
+        })
+        .map(|(incident, _)| incident.id)
+        .collect())
 }

@@ -2,24 +2,14 @@
 
 use super::recoveries::{find_with_late_results, prioritise_recalculation};
 use crate::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, from_row, params};
-use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::record::UncertainStart;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::wire::Outcome;
 use serde_json::json;
 
 /// Time allowed for a check to start after it is due.
 const START_TOLERANCE: TimeDelta = TimeDelta::from_secs(2);
-
-/// An open incident that may have started earlier than it says.
-#[derive(Debug, Clone, Copy)]
-pub struct UncertainStart {
-    pub incident_id: IncidentId,
-    pub monitor_id: MonitorId,
-    /// Whether an outage alert is queued, and hasn't been postponed.
-    pub is_alert_waiting: bool,
-    /// The time up to which the failing regions have reported all results.
-    pub complete_through: Timestamp,
-}
 
 /// Returns the monitors' open incidents that start after unprocessed late results.
 ///
@@ -56,7 +46,7 @@ pub async fn load_uncertain_starts(
                 AND c.due_us >= (i.started_at - a.interval_ms - $5) * 1000 LIMIT 1)) = 0");
 
     let rows = monitor_ids
-        .iter()
+        .keys()
         .map(|id| json!({ "monitor_id": encode_json_uuid(*id), "subject_id": id }));
     let passed = i64::from(i32::from(Outcome::Ok));
     let degraded = i64::from(i32::from(Outcome::Degraded));

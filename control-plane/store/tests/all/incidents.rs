@@ -147,7 +147,7 @@ async fn local_incident_escalates_to_global_then_resolves() {
             (Verdict::Down, Scope::Global),
             "its worst"
         );
-        assert_eq!(resolved_incident.acknowledged_by, Some(user_id));
+        assert_eq!(resolved_incident.acknowledged_by, Some(user_id.into()));
 
         assert_lifecycle_is_recorded(&mut tx, &fleet, resolved_incident.id).await;
 
@@ -278,7 +278,7 @@ async fn repeat_outage_during_open_incident_notifies_again() {
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         // Simulate the correlator sending the opening notification.
         let incident_id = expect_single_incident(&mut tx, &fleet).await.id;
-        let outcome = "queued for delivery".to_owned();
+        let outcome = "queued for delivery".into();
         let sent_notifications = [ProcessedNotification {
             incident_id,
             event_number: 1,

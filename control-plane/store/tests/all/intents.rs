@@ -59,7 +59,7 @@ async fn pending_notification_can_be_postponed_and_completes_once() {
             incident_id: opening_notification.incident_id,
             event_number,
             due_at,
-            reason: "a \"silence\"".to_owned(),
+            reason: "a \"silence\"".into(),
         };
         intents::postpone(
             &mut tx,
@@ -71,7 +71,7 @@ async fn pending_notification_can_be_postponed_and_completes_once() {
         let pending_rows = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
         let due_times: Vec<_> = pending_rows.iter().map(|row| row.intent.due_at).collect();
         assert_eq!(due_times, [800, 900].map(at));
-        assert_eq!(pending_rows[0].suppression_reason.as_deref(), Some("a \"silence\""));
+        assert_eq!(pending_rows[0].suppression_reason, Some("a \"silence\"".into()));
 
         assert_notifications_complete_once(
             &mut tx,
@@ -91,7 +91,7 @@ async fn assert_notifications_complete_once(
     let make_completion = |event_number| ProcessedNotification {
         incident_id: incident,
         event_number,
-        outcome: "told 2 channels".to_owned(),
+        outcome: "told 2 channels".into(),
         settlement: Settlement::Sent,
     };
     let batch = [make_completion(1), make_completion(2)];

@@ -7,7 +7,7 @@ use super::note::ControlEvent;
 use super::{alerts, paging};
 use crate::scenario::Acknowledgement;
 use crate::world::topology::Topology;
-use hyperverge_control_core::ids::{MonitorId, UserId};
+use hyperverge_control_core::ids::{ActorId, MonitorId};
 use hyperverge_control_core::paging::{AlertKey, AlertSnapshot, PassedCheck, link_coverage};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::outcome::Outcome;
@@ -33,7 +33,7 @@ pub(super) fn acknowledge_alerts(
     let keys: BTreeSet<AlertKey> = open_alerts.map(|(_, row)| row.key).collect();
 
     let whole_group = acknowledgement.whole_group;
-    let actor: UserId = number_to_uuid(if whole_group { EDITOR } else { channel as u64 });
+    let actor: ActorId = number_to_uuid(if whole_group { EDITOR } else { channel as u64 });
     for key in keys {
         let incident = uuid_to_number(key.lead);
         let members = if whole_group {

@@ -175,14 +175,16 @@ pub(super) fn load_snapshot(
         .collect();
     snapshot.paging.affected_monitors = paging::affected_monitors(db, topology, ids);
     snapshot.paging.suppressions.clone_from(&topology.suppressions);
-    for (id, monitor) in &snapshot.paging.monitors {
-        let spec = &monitor.spec;
-        let suppressions = topology.suppressions.iter().filter(|suppression| {
-            suppression.starts_at <= now
-                && suppression.matchers.matches_monitor(&spec.name, &spec.labels)
-        });
-        let periods = suppressions.map(|suppression| suppression.starts_at..suppression.ends_at);
-        snapshot.suppressed_periods.insert(id.as_uuid(), periods.collect());
+    snapshot.paging.uncertain_starts = paging::uncertain_starts(db, topology);
+    let uncertain = snapshot
+        .paging
+        .incidents
+        .values()
+        .filter(|incident| super::record::is_duration_uncertain(db, topology, incident, now));
+    snapshot.paging.uncertain_durations = uncertain.map(|incident| incident.id).collect();
+    for id in snapshot.paging.monitors.keys() {
+        let periods = paging::suppressed_periods(topology, topology.monitor_by_id[id], now);
+        snapshot.suppressed_periods.insert(id.as_uuid(), periods);
     }
     snapshot
 }

@@ -3,6 +3,7 @@
 use super::database::{Database, IncidentId, IntentRow};
 use super::incidents::uuid_to_number;
 use super::note::{ControlEvent, GroupRole};
+use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids;
 use hyperverge_control_core::incident::Finding;
 use hyperverge_control_core::paging::{
@@ -59,7 +60,7 @@ pub(super) fn apply(
     }
     for postponed in changes.postponed_notifications {
         let key = (uuid_to_number(postponed.incident_id), postponed.event_number);
-        let Some(intent) = db.intents.get(&key).cloned() else { continue };
+        let Some(intent) = db.intents.lock(&key).cloned() else { continue };
         let due_at = postponed.due_at;
         let suppression_reason = Some(postponed.reason);
         db.intents.put(
@@ -109,7 +110,7 @@ fn settle_notification(
     events: &mut Vec<ControlEvent>,
 ) {
     let key = (uuid_to_number(settled.incident_id), settled.event_number);
-    let Some(intent) = db.intents.get(&key).cloned() else { return };
+    let Some(intent) = db.intents.lock(&key).cloned() else { return };
     let incident = key.0;
     let event = key.1;
     let kind = intent.kind;
@@ -169,5 +170,8 @@ pub(super) fn append_to_timeline(db: &mut Database, note: &TimelineNote, now: Ti
     update_incident(db, uuid_to_number(note.incident_id), |row| {
         row.last_event += 1;
         row.changed_at = now;
+        if note.kind == "paged" && row.verdict == Verdict::Down && row.resolved_at.is_none() {
+            row.timeline.notified_at.get_or_insert(now);
+        }
     });
 }

@@ -3,10 +3,10 @@
 use super::database::Database;
 use super::incidents::{lock_open_incident, store_change};
 use super::note::{ControlEvent, MonitorAction};
-use super::{confirmations, overload};
+use super::{confirmations, marks, overload, queue};
 use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
-use hyperverge_control_core::evaluation::MonitorState;
+use hyperverge_control_core::evaluation::{MonitorState, OutdatedHistory};
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::incident::{IncidentCloseReason, close_unrecovered as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
@@ -79,6 +79,8 @@ fn reset_monitor(
             ..state
         };
         db.monitor_states.put(monitor, new_state);
+        db.verdicts.put((monitor, now), None);
+        marks::mark_outdated(db, monitor, OutdatedHistory { from: now, is_late: false }, None, now);
         if old_verdict != new_verdict {
             let evaluation = Box::new(evaluate(Vec::new(), spec.policy.quorum));
             events.push(ControlEvent::VerdictChanged {
@@ -103,6 +105,11 @@ fn reset_monitor(
         else {
             break;
         };
-        store_change(db, subject, Some(incident), (change, recovered_at.take()), events, now);
+        let recovered_at =
+            recovered_at.filter(|at| open_incident.is_outage() && *at > open_incident.started_at);
+        store_change(db, subject, Some(incident), (change, recovered_at), events, now);
+        if open_incident.max_down_scope.is_some() {
+            queue::defer_recovery(db, monitor, incident, false, now);
+        }
     }
 }

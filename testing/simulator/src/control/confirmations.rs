@@ -86,7 +86,7 @@ pub(super) fn request_extra_checks(
     indices.dedup();
     indices.retain(|monitor| db.monitor_states.lock(monitor).is_some());
     let monitors: Vec<MonitorWithRegions> =
-        indices.iter().map(|monitor| load_monitor(db, topology, *monitor)).collect();
+        indices.iter().map(|monitor| load_monitor(db, topology, *monitor, now)).collect();
     let mut budget = load_budget(db, topology, &indices, now);
     let rounds = budget.plan_extra_checks(&checks, &monitors, &mut id_source(db));
     store_rounds(db, topology, rounds, events);

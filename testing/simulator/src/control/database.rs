@@ -6,19 +6,21 @@ use crate::agent::AgentAssignments;
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::Trigger;
 use hyperverge_control_core::correlation::{
-    LatestCheck, RegionView, Scope, SlotReport, StateRow, Verdict,
+    LatestCheck, RegionView, Scope, SlotReport, StateRow, Trigger, Verdict,
 };
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::failure_rate::RecentChecks;
+use hyperverge_control_core::heartbeat::PingHistory;
 use hyperverge_control_core::history::Revision;
-use hyperverge_control_core::ids::UserId;
-use hyperverge_control_core::incident::Announcement;
-use hyperverge_control_core::incident::Details;
+use hyperverge_control_core::ids::ActorId;
+use hyperverge_control_core::incident::{Announcement, Details};
+use hyperverge_control_core::liveness::GatewayRun;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::SuppressionPhase;
-use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox, StoredGroup};
+use hyperverge_control_core::paging::{
+    AlertKey, AlertMembership, Outbox, StoredGroup, StoredReason, SuppressionPhase,
+};
+use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -90,6 +92,7 @@ pub struct IncidentRow {
     pub last_event: i64,
     pub changed_at: Timestamp,
     pub max_outage_scope: Option<Scope>,
+    pub timeline: TimelineFacts,
     /// Whether the incident's resolution has ever been delayed by flapping.
     pub is_flapping: bool,
     pub announcement: Option<Announcement>,
@@ -99,24 +102,40 @@ pub struct IncidentRow {
     pub alerted_as_warning: bool,
     pub acknowledged_at: Option<Timestamp>,
     /// The editor who acknowledged the incident, or the channel whose link was used.
-    pub acknowledged_by: Option<UserId>,
+    pub acknowledged_by: Option<ActorId>,
     pub group: Option<u64>,
+}
+
+/// What production derives from an incident's events. See `ExistingIncident`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TimelineFacts {
+    pub last_down_at: Option<Timestamp>,
+    pub notified_at: Option<Timestamp>,
+    pub has_left_up: bool,
+}
+
+/// A request to recalculate a monitor's history.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OutdatedRow {
+    pub request: RecomputeRequest,
+    pub due_at: Timestamp,
 }
 
 /// A request to notify users of an incident event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntentRow {
     pub kind: NoticeKind,
+    pub created_at: Timestamp,
     pub due_at: Timestamp,
     /// The requested notification delay, in milliseconds.
     pub delay_ms: i64,
     /// Whether to notify only routes that explicitly match low-priority incidents.
     pub is_low_priority: bool,
     /// The reason for the most recent suppression.
-    pub suppression_reason: Option<String>,
+    pub suppression_reason: Option<StoredReason>,
     pub suppression_phase: SuppressionPhase,
     /// The outcome of the request, or `None` while it is pending.
-    pub outcome: Option<String>,
+    pub outcome: Option<StoredReason>,
 }
 
 /// A request for extra checks from a monitor's regions, to confirm its state.
@@ -169,6 +188,8 @@ macro_rules! tables {
             pub next_incident: IncidentId,
             pub next_confirmation: u64,
             pub next_group: u64,
+            /// The periods in which any replica was running and could reach the database.
+            pub presence: Vec<GatewayRun>,
         }
 
         /// The writes and locks of an uncommitted transaction.
@@ -234,6 +255,10 @@ tables! {
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
     recent_checks: MonitorIndex => RecentChecks,
+    /// The verdict history, keyed by monitor and start time. `None` while a monitor is paused.
+    verdicts: (MonitorIndex, Timestamp) => Option<Verdict>,
+    outdated_records: MonitorIndex => OutdatedRow,
+    pings: MonitorIndex => PingHistory,
     /// The time until which each monitor in a large outage needs no periodic evaluation.
     unchanged_until: MonitorIndex => Timestamp,
     incidents: IncidentId => IncidentRow,

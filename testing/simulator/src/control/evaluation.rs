@@ -5,6 +5,7 @@ use super::database::{Database, IncidentId};
 use super::incidents::{lock_open_incident, store_change};
 use super::note::{ControlEvent, OverloadDecision};
 use super::overload;
+use super::{history, jobs, marks, queue};
 use crate::world::topology::{MonitorIndex, RegionIndex, Topology};
 use hyperverge_control_core::correlation::{
     MonitorRegion, RegionAssignment, VoteEligibility, VoteExclusion, vote_exclusions,
@@ -63,7 +64,9 @@ fn evaluate_with(
     let mut evaluations = Vec::new();
     let mut monitors_with_warning = Vec::new();
     for &monitor in monitors {
-        let Some((mut snapshot, incident)) = load_snapshot(db, topology, monitor) else { continue };
+        let Some((mut snapshot, incident)) = load_snapshot(db, topology, monitor, now) else {
+            continue;
+        };
         let mut changes = decide(monitor, &mut snapshot);
 
         let deferrals = outage_size.defer_work(&snapshot, &mut changes, now);
@@ -80,6 +83,10 @@ fn evaluate_with(
         ];
         events.extend(decisions.into_iter().flatten().map(ControlEvent::Overloaded));
 
+        changes.outdated_history.take_if(|_| topology.monitors[monitor].is_job());
+        if let Some(outdated) = changes.outdated_history {
+            marks::mark_outdated(db, monitor, outdated, deferrals.regions_due_at, now);
+        }
         apply_changes(db, topology, (monitor, incident), &snapshot, &mut changes, events, now);
         if changes.has_remaining_warning {
             monitors_with_warning.push(monitor);
@@ -97,11 +104,12 @@ fn load_snapshot(
     db: &mut Database,
     topology: &Topology,
     monitor: MonitorIndex,
+    now: Timestamp,
 ) -> Option<(MonitorSnapshot, Option<IncidentId>)> {
     let state = db.monitor_states.lock(&monitor)?.clone();
     let (id, incident) = lock_open_incident(db, (SubjectKind::Monitor, monitor)).unzip();
-    let results_delayed_until = overload::results_delayed_until(db, monitor, state.verdict);
-    let monitor = load_monitor(db, topology, monitor);
+    let results_delayed_until = overload::results_delayed_until(db, monitor, state.verdict, now);
+    let monitor = load_monitor(db, topology, monitor, now);
     Some((MonitorSnapshot { monitor, state, incident, results_delayed_until }, id))
 }
 
@@ -110,6 +118,7 @@ pub(super) fn load_monitor(
     db: &Database,
     topology: &Topology,
     monitor: MonitorIndex,
+    now: Timestamp,
 ) -> MonitorWithRegions {
     let config = &topology.monitors[monitor];
     let eligibility = |region: &RegionIndex| VoteEligibility {
@@ -125,6 +134,7 @@ pub(super) fn load_monitor(
     let mut regions: Vec<MonitorRegion> = regions
         .map(|(region, exclusion)| load_region(db, topology, monitor, *region, exclusion))
         .collect();
+    regions.extend(config.is_job().then(|| jobs::load_region(db, config, monitor, now)));
     let recent_checks = db.recent_checks.get(&monitor).cloned().unwrap_or_default();
     recent_checks.apply_to(&mut regions);
 
@@ -201,11 +211,20 @@ fn apply_changes(
                 evaluation: Box::new(input.evaluation.clone()),
             });
         }
+        if new_state.verdict != previous_state.verdict {
+            history::append_verdict(db, monitor, &new_state, now);
+        }
         db.monitor_states.put(monitor, new_state);
     }
 
     if let Some(change) = changes.change.take() {
+        let is_alert = change.intent.is_some_and(|intent| !intent.is_low_priority);
         let change = (change, changes.recovered_at);
-        store_change(db, (SubjectKind::Monitor, monitor), incident, change, events, now);
+        let id = store_change(db, (SubjectKind::Monitor, monitor), incident, change, events, now);
+        if changes.recovered_at.is_some() && changes.outdated_history.is_some() {
+            queue::defer_recovery(db, monitor, id, changes.is_recovery_uncertain, now);
+        } else if is_alert {
+            queue::prepare_alert(db, topology, monitor, now);
+        }
     }
 }

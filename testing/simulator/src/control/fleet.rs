@@ -160,6 +160,7 @@ pub(super) fn evaluate_stale_monitors(
 ) -> Option<MonitorIndex> {
     let mut candidates: BTreeSet<MonitorIndex> =
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
+    candidates.extend(topology.jobs());
     let states = db.monitor_states.iter();
     candidates.extend(states.filter(|(_, state)| !state.is_steady()).map(|(id, _)| *id));
     candidates.extend(
@@ -225,7 +226,7 @@ fn load_planner_input(db: &Database, topology: &Topology) -> assignment::Planner
         is_stable: false,
     });
 
-    let monitors = topology.monitors.iter().map(|entry| Monitor {
+    let monitors = topology.monitors.iter().filter(|entry| !entry.is_job()).map(|entry| Monitor {
         check_revision: entry.check_revision,
         ..Monitor::from_spec(entry.id, entry.revision, &entry.monitor.spec)
     });

@@ -1,15 +1,16 @@
-//! Computes a monitor's verdict history from stored results. Mirrors
-//! `control-plane/scheduler/src/record/`, but processes the whole run at once.
+//! Stores verdict history, and loads the inputs from which it is computed.
 
 use super::EPOCH_MS;
 use super::database::Database;
 use crate::world::topology::{MonitorIndex, Topology};
+use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::{
     BatchWatermark, DistrustPeriod, History, PastAssignment, ReceivedReport, RegionHistory,
 };
 use hyperverge_control_core::record::{Window, compute_history};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
+use std::ops::Range;
 
 /// Returns a monitor's verdict changes from the start of the run until `now`.
 pub fn compute_verdicts(
@@ -18,6 +19,53 @@ pub fn compute_verdicts(
     monitor: MonitorIndex,
     now: Timestamp,
 ) -> Vec<VerdictChange> {
+    let range = Timestamp::from_millis(EPOCH_MS)..now;
+    let history = load(db, topology, monitor, &range);
+    let window = Window { range: range.clone(), read_range: range, complete_through: now };
+    compute_history(history, &[], &window).changes
+}
+
+/// Returns the history that live evaluation and the record task have stored.
+pub fn stored_verdicts(db: &Database, monitor: MonitorIndex) -> Vec<VerdictChange> {
+    let rows = db.verdicts.range((monitor, Timestamp::MIN)..=(monitor, Timestamp::MAX));
+    rows.map(|((_, since), verdict)| (*since, *verdict)).collect()
+}
+
+/// Appends a live verdict. It replaces the latest entry if that started later.
+pub(super) fn append_verdict(
+    db: &mut Database,
+    monitor: MonitorIndex,
+    state: &MonitorState,
+    now: Timestamp,
+) {
+    let latest = db.verdicts.range((monitor, Timestamp::MIN)..=(monitor, now)).next_back();
+    let since = latest.map_or(state.since, |((_, at), _)| state.since.max(*at));
+    db.verdicts.put((monitor, since), Some(state.verdict));
+}
+
+/// Replaces the stored changes in `range`, including its end.
+pub(super) fn replace_verdicts(
+    db: &mut Database,
+    monitor: MonitorIndex,
+    range: &Range<Timestamp>,
+    changes: &[VerdictChange],
+) {
+    let replaced = db.verdicts.range((monitor, range.start)..=(monitor, range.end));
+    for key in Vec::from_iter(replaced.map(|(key, _)| *key)) {
+        db.verdicts.remove(&key);
+    }
+    for (since, verdict) in changes {
+        db.verdicts.put((monitor, *since), *verdict);
+    }
+}
+
+/// Loads everything that the monitor's history depends on, with the checks that started in `range`.
+pub(super) fn load(
+    db: &Database,
+    topology: &Topology,
+    monitor: MonitorIndex,
+    range: &Range<Timestamp>,
+) -> History {
     let regions = topology.regions.iter().map(|region| RegionHistory {
         id: region.id,
         name: region.name.clone(),
@@ -33,20 +81,14 @@ pub fn compute_verdicts(
             until: *until,
         });
 
-    let history = History {
+    History {
         revisions: db.monitor_revisions(monitor).cloned().collect(),
         regions: regions.collect(),
         assignments: load_assignments(db, topology, monitor),
-        arrivals: load_results(db, topology, monitor, now),
+        arrivals: load_results(db, topology, monitor, range),
         distrust_periods: distrust_periods.collect(),
         ..History::default()
-    };
-    let window = Window {
-        range: Timestamp::from_millis(EPOCH_MS)..now,
-        read_range: Timestamp::from_millis(EPOCH_MS)..now,
-        complete_through: now,
-    };
-    compute_history(history, &[], &window).changes
+    }
 }
 
 fn load_assignments(
@@ -71,19 +113,20 @@ fn load_assignments(
     assignments
 }
 
-/// Loads a monitor's results as if they all arrived at `now`, because verdict history doesn't
-/// depend on arrival times.
-fn load_results(
+/// Loads the checks that started in `range`. Verdict history doesn't depend on arrival times.
+pub(super) fn load_results(
     db: &Database,
     topology: &Topology,
     monitor: MonitorIndex,
-    now: Timestamp,
+    range: &Range<Timestamp>,
 ) -> Vec<ReceivedReport> {
     let first_key = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
     let results = db.results.range(first_key(monitor)..first_key(monitor + 1));
     let arrivals = results.filter_map(|((_, region, revision, ..), report)| {
+        let check =
+            report.as_ref()?.as_check().filter(|check| range.contains(&check.started_at))?;
         Some(ReceivedReport {
-            received_at: now,
+            received_at: check.started_at,
             region_id: topology.regions[*region].id,
             revision: *revision,
             report: report.clone()?,

@@ -6,7 +6,8 @@ use crate::world::topology::Topology;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::incident::{
-    self, Change, Condition, EventKind, Incident, IncidentState, OpenIncident, OutagePhase, Track,
+    self, Change, Condition, EventKind, Finding, Incident, IncidentState, NotificationRequest,
+    OpenIncident, OutagePhase, Track,
 };
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
 use hyperverge_control_core::subject::SubjectKind;
@@ -124,6 +125,8 @@ pub(super) fn store_change(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> IncidentId {
+    // A backfilled incident is stored as resolved, so it never replaces an open incident.
+    let is_backfill = change.kind() == EventKind::Opened && recovered_at.is_some();
     if let Some(warning) = incident.filter(|_| change.kind() == EventKind::Opened) {
         db.suspended_warnings.put(subject, warning);
     }
@@ -148,11 +151,18 @@ pub(super) fn store_change(
     row.recovered_at = recovered_at;
     row.last_event += 1;
     row.changed_at = now;
+    row.timeline.has_left_up |= change.verdict != Verdict::Up;
+    if Finding::from_stored(change.verdict, change.scope).is_outage()
+        && matches!(kind, EventKind::Opened | EventKind::Widened)
+    {
+        row.timeline.last_down_at = Some(now);
+    }
     if change.verdict == Verdict::Down {
         row.max_outage_scope = row.max_outage_scope.max(Some(change.scope));
     }
 
     match kind {
+        _ if is_backfill || row.resolved_at.is_some() => row.resolved_at = Some(now),
         EventKind::Opened => db.open_incidents.put(subject, id),
         EventKind::Resolved => {
             row.resolved_at = Some(now);
@@ -166,30 +176,42 @@ pub(super) fn store_change(
     }
 
     if let Some(request) = change.intent {
-        let intent = IntentRow {
-            kind: request.kind,
-            due_at: request.due_at,
-            delay_ms: (request.due_at - now).as_millis(),
-            is_low_priority: request.is_low_priority,
-            suppression_reason: None,
-            suppression_phase: Default::default(),
-            outcome: None,
-        };
-        db.intents.put((id, row.last_event), intent);
-        db.pending_intents.put((id, row.last_event), ());
-        let event = row.last_event;
-        events.push(ControlEvent::NotificationRequestChanged {
-            incident: id,
-            event,
-            kind: request.kind,
-            outcome: None,
-        });
+        queue_notification(db, id, row.last_event, request, events, now);
     }
 
     db.incidents.put(id, row.clone());
     let reasons = change.reasons;
     events.push(ControlEvent::IncidentChanged { id, subject, kind, row: Box::new(row), reasons });
     id
+}
+
+fn queue_notification(
+    db: &mut Database,
+    id: IncidentId,
+    event: i64,
+    request: NotificationRequest,
+    events: &mut Vec<ControlEvent>,
+    now: Timestamp,
+) {
+    let intent = IntentRow {
+        kind: request.kind,
+        created_at: now,
+        due_at: request.due_at,
+        delay_ms: (request.due_at - now).as_millis(),
+        is_low_priority: request.is_low_priority,
+        suppression_reason: None,
+        suppression_phase: Default::default(),
+        outcome: None,
+    };
+    db.intents.put((id, event), intent);
+    db.pending_intents.put((id, event), ());
+
+    events.push(ControlEvent::NotificationRequestChanged {
+        incident: id,
+        event,
+        kind: request.kind,
+        outcome: None,
+    });
 }
 
 impl IncidentRow {
@@ -209,6 +231,7 @@ impl IncidentRow {
             last_event: 0,
             changed_at: now,
             max_outage_scope: None,
+            timeline: Default::default(),
             announcement: None,
             is_flapping: false,
             paged: false,

@@ -8,7 +8,9 @@ use super::reports::PendingReports;
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::{LatestCheck, SlotReport, can_check_target};
+use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{BootId, MonitorId};
+use hyperverge_control_core::overload::is_late;
 use hyperverge_control_core::results::{
     AcceptedRow, AssignedSlots, MAX_CLOCK_SKEW, NewResult, RowValidator,
 };
@@ -169,10 +171,12 @@ fn store_rows(
             continue;
         };
         record_first_check(db, (monitor, region), report.as_ref());
+        mark_if_late(db, monitor, report.as_ref(), row.ended.to_millis(), now);
         accepted_rows.push((
             to_stored_result(monitor, agent, region, &row, outcome, !batch.undated),
             report.clone(),
         ));
+        let report = report.filter(|report| !report.is_too_old(now));
         reports.add(monitor, region, db.check_revision(monitor, row.revision), agent, report);
     }
 
@@ -207,6 +211,21 @@ fn store_rows(
         }
     }
     counts
+}
+
+fn mark_if_late(
+    db: &mut Database,
+    monitor: MonitorIndex,
+    report: Option<&SlotReport>,
+    ended_at: Timestamp,
+    now: Timestamp,
+) {
+    if let Some(SlotReport::Check(check)) = report
+        && is_late(ended_at, now)
+    {
+        let outdated = OutdatedHistory { from: check.started_at, is_late: true };
+        super::marks::mark_outdated(db, monitor, outdated, None, now);
+    }
 }
 
 impl BatchRow {

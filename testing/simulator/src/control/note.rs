@@ -8,7 +8,7 @@ use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::correlation::{Evaluation, Scope, Verdict};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::{Notice, NoticeKind};
-use hyperverge_control_core::paging::Cause;
+use hyperverge_control_core::paging::{Cause, StoredReason};
 use hyperverge_protocol::outcome::Outcome;
 
 /// A check result that has been stored.
@@ -165,7 +165,7 @@ pub enum ControlEvent {
         incident: IncidentId,
         event: i64,
         kind: NoticeKind,
-        outcome: Option<String>,
+        outcome: Option<StoredReason>,
     },
     Notified(SentNotice),
     /// One channel's copy of a notification. Copies can differ in the monitors that they list.

@@ -8,6 +8,7 @@ use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::{
     MAX_EVALUATION_INTERVAL, OngoingOutage, OutageSize, RegionReports,
 };
+use hyperverge_control_core::liveness::listening_since;
 use hyperverge_control_core::overload::{DELAYED_RESULT_THRESHOLD, is_late};
 use hyperverge_control_core::time::Timestamp;
 
@@ -97,11 +98,12 @@ pub(super) fn record_repeated_failures(
     true
 }
 
-/// Returns when a late agent last uploaded part of its backlog, if the monitor has no data.
+/// Returns until when results were merely delayed, if the monitor has no data.
 pub(super) fn results_delayed_until(
     db: &Database,
     monitor: MonitorIndex,
     verdict: Verdict,
+    now: Timestamp,
 ) -> Option<Timestamp> {
     if verdict != Verdict::Unknown {
         return None;
@@ -110,7 +112,7 @@ pub(super) fn results_delayed_until(
         let received_at = *db.backlog_received_at.get(&assignment.agent)?;
         is_late(*db.complete_through.get(&assignment.agent)?, received_at).then_some(received_at)
     });
-    upload_times.max()
+    upload_times.chain([listening_since(&db.presence, now)]).max()
 }
 
 fn assignments(db: &Database, monitor: MonitorIndex) -> impl Iterator<Item = &AssignmentRow> {

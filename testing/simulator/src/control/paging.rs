@@ -2,24 +2,24 @@
 
 use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{number_to_uuid, platform_incidents, uuid_to_number};
-use super::{confirmations, evaluation, trust};
-use crate::world::topology::{MonitorIndex, Topology};
+use super::{confirmations, evaluation, jobs, marks, queue, record, trust};
+use crate::world::topology::{MonitorConfig, MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{
     AGENT_OFFLINE, LatestOutcome, LatestResults, MonitorRegion, Scope, Thresholds, Verdict,
     accepts_extra_checks,
 };
-use hyperverge_control_core::ids;
-use hyperverge_control_core::ids::{GroupId, MonitorId};
+use hyperverge_control_core::ids::{self, GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    AffectedMonitors, AlertDeliveryStatus, Cause, ChannelTarget, Input, LastOutage, MonitorFacts,
-    MonitorPopulation, PagingSnapshot, ParentFacts, PendingNotification, QueuedNotification,
-    RECENT_WARNING_WINDOW, RecipientResolver, StoredGroup, causes_to_count, count_population,
+    AffectedMonitors, AlertDeliveryStatus, Cause, ChannelTarget, Dependency, Input, LastOutage,
+    MonitorFacts, MonitorPopulation, PagingSnapshot, ParentFacts, RECENT_WARNING_WINDOW,
+    RecipientResolver, StoredGroup, SuppressionHistory, causes_to_count, count_population,
     is_certificate_related,
 };
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Returns the unresolved groups.
@@ -63,12 +63,7 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         row.is_some_and(|row| row.verdict == Verdict::Down || is_recent_warning(row))
     });
 
-    let groups: BTreeMap<GroupId, (StoredGroup, u32)> = open_groups(db)
-        .map(|(id, group)| {
-            let count = unresolved_members(db, id, group).count();
-            (number_to_uuid(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
-        })
-        .collect();
+    let groups = load_groups(db);
     let group_leader_ids = groups.values().map(|(group, _)| uuid_to_number(group.lead_incident_id));
     let incident_ids: BTreeSet<IncidentId> =
         pending_ids.iter().copied().chain(failing_ids).chain(group_leader_ids).collect();
@@ -109,35 +104,77 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         affected_monitors: affected_monitors(db, topology, &pending_ids),
         objectives: BTreeMap::new(),
         upgraded_at: None,
-        has_history_backlog: false,
-        job_maintenance: Default::default(),
-        suppressed_periods: BTreeMap::new(),
-        uncertain_starts: BTreeSet::new(),
-        group_wait: Default::default(),
+        has_history_backlog: marks::due_monitors(db, now)
+            .any(|monitor| marks::late_from(db, monitor).is_some()),
+        job_maintenance: jobs::load_maintenance(db, topology, now),
+        suppression_history: suppression_history(db, topology, now),
+        // Only messages use this, and `alerts.rs` loads it for them.
+        uncertain_durations: BTreeSet::new(),
+        uncertain_starts: uncertain_starts(db, topology),
+        group_wait: TimeDelta::from_millis(topology.group_wait_ms),
         suppressions: topology.suppressions.clone(),
-        pending_notifications: load_pending_notifications(db),
+        pending_notifications: queue::pending_requests(db).collect(),
         incidents,
         monitors,
         groups,
     }
 }
 
-fn load_pending_notifications(db: &Database) -> Vec<QueuedNotification> {
-    let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
-        let intent = db.intents.get(&(*incident, *event))?;
-        let kind = intent.kind;
-        let due_at = intent.due_at;
-        let is_low_priority = intent.is_low_priority;
-        Some(QueuedNotification {
-            incident_id: number_to_uuid(*incident),
-            pending: PendingNotification { event_number: *event, kind, due_at, is_low_priority },
-            // Only compared with `suppressed_periods`, which the simulator leaves empty.
-            created_at: due_at,
-            suppression_reason: intent.suppression_reason.clone(),
-            suppression_phase: intent.suppression_phase,
+fn load_groups(db: &Database) -> BTreeMap<GroupId, (StoredGroup, u32)> {
+    open_groups(db)
+        .map(|(id, group)| {
+            let count = unresolved_members(db, id, group).count();
+            (number_to_uuid(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
         })
+        .collect()
+}
+
+pub(super) fn uncertain_starts(db: &Database, topology: &Topology) -> BTreeSet<ids::IncidentId> {
+    let starts = db
+        .outdated_records
+        .iter()
+        .filter_map(|(monitor, _)| record::uncertain_start(db, topology, *monitor));
+    starts.map(|start| start.incident_id).collect()
+}
+
+pub(super) fn suppression_history(
+    db: &Database,
+    topology: &Topology,
+    now: Timestamp,
+) -> SuppressionHistory {
+    let parents =
+        BTreeSet::from_iter(topology.monitors.iter().flat_map(|monitor| &monitor.spec.depends_on));
+    let mut history = SuppressionHistory::default();
+    for (monitor, MonitorConfig { id, spec, .. }) in topology.monitors.iter().enumerate() {
+        history.monitors.insert(*id, suppressed_periods(topology, monitor, now));
+        if parents.contains(&spec.name) {
+            let dependency = Dependency {
+                id: *id,
+                spec: Arc::clone(spec),
+                verdicts: super::history::stored_verdicts(db, monitor),
+                is_outdated: marks::late_from(db, monitor).is_some(),
+            };
+            history.dependencies.insert(spec.name.clone(), dependency);
+        }
+    }
+    history
+}
+
+/// Returns the monitor's silences and maintenance windows that have started, in order.
+pub(super) fn suppressed_periods(
+    topology: &Topology,
+    monitor: MonitorIndex,
+    now: Timestamp,
+) -> Vec<Range<Timestamp>> {
+    let spec = &topology.monitors[monitor].spec;
+    let suppressions = topology.suppressions.iter().filter(|suppression| {
+        suppression.starts_at <= now
+            && suppression.matchers.matches_monitor(&spec.name, &spec.labels)
     });
-    intents.collect()
+    let mut periods =
+        Vec::from_iter(suppressions.map(|suppression| suppression.starts_at..suppression.ends_at));
+    periods.sort_by_key(|period| period.start);
+    periods
 }
 
 fn add_certificates(
@@ -166,7 +203,8 @@ pub(super) fn load_monitor_facts(
     let stored_verdict = || db.monitor_states.get(&monitor).map(|state| state.verdict);
     let revision = db.revisions.get(&(monitor, topology.monitors[monitor].revision));
     // Recompute the verdict if a notification is pending, because the stored verdict may be stale.
-    let current = has_pending_notification.then(|| evaluation::load_monitor(db, topology, monitor));
+    let current =
+        has_pending_notification.then(|| evaluation::load_monitor(db, topology, monitor, now));
     let current = current.as_ref();
     MonitorFacts {
         spec: Arc::clone(&topology.monitors[monitor].spec),
@@ -203,7 +241,7 @@ fn load_latest_outcomes(
     monitor: MonitorIndex,
     now: Timestamp,
 ) -> BTreeMap<String, LatestOutcome> {
-    let loaded_monitor = evaluation::load_monitor(db, topology, monitor);
+    let loaded_monitor = evaluation::load_monitor(db, topology, monitor, now);
     let stale_after = Thresholds::from_spec(&loaded_monitor.spec).stale_after;
     let latest_outcome = |region: &MonitorRegion| {
         let index = topology.regions.iter().position(|other| Some(other.id) == region.region_id)?;
@@ -223,7 +261,7 @@ fn load_parent_facts(
 ) -> Option<ParentFacts> {
     let state = db.monitor_states.get(&monitor)?;
     let confirmation = db.latest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
-    let current = evaluation::load_monitor(db, topology, monitor);
+    let current = evaluation::load_monitor(db, topology, monitor, now);
     Some(ParentFacts {
         checkable_id: accepts_extra_checks(&current.spec).then_some(current.monitor_id),
         labels: current.spec.labels.clone(),

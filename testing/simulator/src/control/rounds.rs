@@ -20,17 +20,18 @@ pub enum Task {
     Liveness,
     Planner,
     Correlator,
+    Record,
 }
 
 impl Task {
     /// All periodic tasks.
-    pub const ALL: [Self; 4] =
-        [Self::SyncSessions, Self::Liveness, Self::Planner, Self::Correlator];
+    pub const ALL: [Self; 5] =
+        [Self::SyncSessions, Self::Liveness, Self::Planner, Self::Correlator, Self::Record];
 
     /// Returns the interval between runs, in milliseconds.
     pub fn period(self) -> i64 {
         match self {
-            Self::SyncSessions | Self::Liveness => 1_000,
+            Self::SyncSessions | Self::Liveness | Self::Record => 1_000,
             Self::Planner => 5_000,
             Self::Correlator => 500,
         }
@@ -40,6 +41,7 @@ impl Task {
         match self {
             Self::SyncSessions => None,
             Self::Liveness => Some(("liveness", 15_000)),
+            Self::Record => Some(("record", 15_000)),
             Self::Planner => Some(("planner", 30_000)),
             Self::Correlator => Some(("correlator", 30_000)),
         }
@@ -54,6 +56,7 @@ impl ControlPlane {
         if task == Task::Liveness && self.is_database_reachable(now) {
             let clock = self.clock(now);
             self.replicas[replica].record_liveness_run(clock);
+            self.record_presence(Timestamp::from_millis(clock));
         }
 
         if task != Task::SyncSessions && self.replicas[replica].running_tasks.contains(&task) {
@@ -64,10 +67,14 @@ impl ControlPlane {
             return Vec::new();
         }
 
-        if !self.alerting_enabled && matches!(task, Task::Correlator) {
+        if !self.alerting_enabled && matches!(task, Task::Correlator | Task::Record) {
             return Vec::new();
         }
         if !self.is_database_reachable(now) {
+            return Vec::new();
+        }
+        let clock = Timestamp::from_millis(self.clock(now));
+        if task == Task::Record && super::marks::due_monitors(&self.db, clock).next().is_none() {
             return Vec::new();
         }
         if task == Task::Correlator && !self.should_run_correlator(replica, now) {

@@ -36,6 +36,9 @@ pub enum Work {
     Correlate {
         fence: i64,
     },
+    Record {
+        fence: i64,
+    },
     /// Writes a deferred part of a large notification plan.
     WriteDeferredBatch {
         fence: i64,
@@ -155,6 +158,11 @@ impl ControlPlane {
                     fleet::plan_assignments(db, topology, events, clock);
                 }
             }
+            Work::Record { fence } => {
+                if db.verify_lease("record", holder, *fence, clock) {
+                    super::record::run_once(db, topology, events, clock);
+                }
+            }
             Work::SignConfirmations => {
                 super::pacing::release_rounds(db, topology, clock);
                 confirmations::sign_pending_requests(db, events, clock);
@@ -222,6 +230,7 @@ impl ControlPlane {
                 self.mark_idle(replica, Task::Liveness);
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
+            Work::Record { .. } => self.mark_idle(replica, Task::Record),
             Work::Liveness { fence } => {
                 let listening_since =
                     self.replicas[replica].listening_period.map_or(clock, |(since, _)| since);
@@ -271,6 +280,7 @@ impl ControlPlane {
         match task {
             Task::SyncSessions => Vec::new(),
             Task::Liveness => vec![Work::Liveness { fence }],
+            Task::Record => vec![Work::Record { fence }],
             Task::Planner => vec![Work::Planner { fence }],
             Task::Correlator => vec![Work::Correlate { fence }],
         }
@@ -319,6 +329,7 @@ impl ControlPlane {
                 self.mark_idle(replica, Task::Liveness)
             }
             Work::Planner { .. } => self.mark_idle(replica, Task::Planner),
+            Work::Record { .. } => self.mark_idle(replica, Task::Record),
             Work::Correlate { .. } | Work::WriteDeferredBatch { .. } => {
                 self.mark_idle(replica, Task::Correlator)
             }

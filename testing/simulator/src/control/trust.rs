@@ -7,10 +7,13 @@ use super::note::ControlEvent;
 use super::{confirmations, evaluation};
 use crate::world::topology::{AgentIndex, MonitorIndex, Topology};
 use hyperverge_control_core::correlation::{DISTRUSTED, RegionAssignment};
+use hyperverge_control_core::history::DistrustPeriod;
 use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{
-    AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, MIN_UNRELATED_TARGETS, evaluate_trust,
+    AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, MIN_UNRELATED_TARGETS, TrustChanges,
+    evaluate_trust,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,13 +57,11 @@ pub(super) fn update_agent_trust(
     let agent_index = |id: &String| topology.agents.iter().position(|agent| agent.name == *id);
     for agent in changes.plan.to_distrust.iter().filter_map(agent_index) {
         db.distrusted.put(agent, now);
-        db.distrust_periods.put((agent, now), None);
+        start_period(db, topology, &changes, agent, now);
         events.push(ControlEvent::AgentDistrusted(agent));
     }
     for agent in changes.plan.to_trust.iter().filter_map(agent_index) {
-        if let Some(distrusted_at) = db.distrusted.get(&agent).copied() {
-            db.distrust_periods.put((agent, distrusted_at), Some(now));
-        }
+        end_period(db, agent, now);
         db.distrusted.remove(&agent);
         events.push(ControlEvent::AgentTrusted(agent));
     }
@@ -112,6 +113,41 @@ pub(super) fn update_agent_trust(
     let monitors: Vec<MonitorIndex> =
         changes.affected_monitors.iter().filter_map(monitor_index).collect();
     evaluation::evaluate(db, topology, &monitors, &mut |_| Vec::new(), events, now);
+}
+
+fn start_period(
+    db: &mut Database,
+    topology: &Topology,
+    changes: &TrustChanges,
+    agent: AgentIndex,
+    now: Timestamp,
+) {
+    let states = changes
+        .disputed_monitors
+        .iter()
+        .filter_map(|id| db.monitor_states.get(&topology.monitor_by_id[id]));
+    let recovery_times = states.filter_map(|state| state.outage_free_since());
+    let from = changes.input.fault_start(&topology.agents[agent].name, recovery_times, now);
+    db.distrust_periods.put((agent, from), None);
+}
+
+fn end_period(db: &mut Database, agent: AgentIndex, now: Timestamp) {
+    let open_period =
+        db.distrust_periods.iter().find(|((other, _), until)| *other == agent && until.is_none());
+    if let Some((&key, _)) = open_period {
+        db.distrust_periods.put(key, Some(now));
+    }
+}
+
+/// Stores a finished period, unless a longer one starts at the same time.
+pub(super) fn insert_period(db: &mut Database, topology: &Topology, period: &DistrustPeriod) {
+    let Some((_, agent)) = find_subject(topology, SubjectKind::Agent, &period.agent_id) else {
+        return;
+    };
+    let key = (agent, period.from);
+    if db.distrust_periods.lock(&key).is_none_or(|until| until.is_some() && *until < period.until) {
+        db.distrust_periods.put(key, period.until);
+    }
 }
 
 /// Loads all agents and their assignments.

@@ -14,6 +14,7 @@ mod changes;
 mod on_call;
 mod operators;
 mod pick;
+mod restarts;
 mod shrink;
 
 use crate::random::{Random, Stream};
@@ -22,6 +23,7 @@ use hyperverge_protocol::duration::Span;
 use pick::{random_monitor, random_region};
 use serde_json::{Value, json};
 
+pub use restarts::interrupted_scenario;
 pub use shrink::shrink;
 
 /// Length of the initial fault-free period in which monitors are assigned, in seconds.
@@ -43,6 +45,10 @@ pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
         file
     };
     operators::lower_overload_limits(&mut file, &mut random);
+    to_scenario(file, seed)
+}
+
+fn to_scenario(mut file: Value, seed: u64) -> Result<Scenario, ScenarioError> {
     file["name"] = format!("seed-{seed}").into();
     file["seed"] = seed.into();
 

@@ -22,7 +22,7 @@ const SITUATIONS: [Situation; 7] = [
     two_teams,
     interrupted_outage,
 ];
-const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
+pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 
 /// Generates the situation with the given number. Consecutive numbers cycle through all situations.
 pub(super) fn situation(number: u64, random: &mut Random) -> Value {
@@ -34,7 +34,7 @@ pub(super) fn situation(number: u64, random: &mut Random) -> Value {
     file
 }
 
-fn monitor(name: &str) -> Value {
+pub(super) fn monitor(name: &str) -> Value {
     json!({ "name": name, "target": format!("https://www.{name}.example/") })
 }
 
@@ -43,11 +43,11 @@ fn monitors_on_host(name: &str, count: i64) -> Value {
     json!({ "name": name, "target": "https://edge.shared.example/", "copies": count })
 }
 
-fn outage(kind: &str, monitors: &str, start: i64, duration: i64) -> Value {
+pub(super) fn outage(kind: &str, monitors: &str, start: i64, duration: i64) -> Value {
     json!({ "kind": kind, "monitors": [monitors], "at": seconds(start), "for": seconds(duration) })
 }
 
-fn random_kind(random: &mut Random) -> &'static str {
+pub(super) fn random_kind(random: &mut Random) -> &'static str {
     random.choose(&["refuse", "status", "hang"]).copied().unwrap_or("refuse")
 }
 

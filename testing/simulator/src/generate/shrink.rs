@@ -1,14 +1,16 @@
 //! Shrinks a failing scenario to a minimal reproduction.
 
-use crate::command::simulate;
+use crate::campaign::Mode;
 use crate::scenario::{Scenario, ScenarioFile, read};
 
 /// Maximum number of simulations to run while shrinking a scenario.
 const MAX_RUNS: usize = 60;
 
 /// Returns the smallest scenario found that violates the same invariant.
-pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
-    let Some(violation) = violation_signature(scenario, seed) else { return scenario.clone() };
+pub fn shrink(mode: Mode, scenario: &Scenario, seed: u64) -> Scenario {
+    let Some(violation) = violation_signature(mode, scenario, seed) else {
+        return scenario.clone();
+    };
     let mut smallest = scenario.clone();
     let mut runs = 0;
     loop {
@@ -16,8 +18,9 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
             runs += 1;
             let text = toml::to_string(&file).ok()?;
             let scenario = read(&text, &smallest.name).ok()?;
-            (runs <= MAX_RUNS && violation_signature(&scenario, seed).as_ref() == Some(&violation))
-                .then_some(scenario)
+            (runs <= MAX_RUNS
+                && violation_signature(mode, &scenario, seed).as_ref() == Some(&violation))
+            .then_some(scenario)
         });
         match smaller_scenario {
             Some(smaller) if runs <= MAX_RUNS => smallest = smaller,
@@ -27,8 +30,8 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
 }
 
 /// Returns the scenario's first violation, with numbers and generated names removed.
-fn violation_signature(scenario: &Scenario, seed: u64) -> Option<String> {
-    let first_violation = simulate(scenario, seed).violations.into_iter().next()?;
+fn violation_signature(mode: Mode, scenario: &Scenario, seed: u64) -> Option<String> {
+    let first_violation = mode.simulate(scenario, seed).violations.into_iter().next()?;
     let words = first_violation.split_whitespace();
     let has_no_digits = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
     Some(words.filter(has_no_digits).collect::<Vec<_>>().join(" "))

@@ -5,7 +5,7 @@ use super::observed::{MaxVoteAge, Observations};
 use super::on_call::is_less_severe;
 use super::timeliness::may_be_suppressed;
 use super::verdicts::poll_timer;
-use super::{CheckContext, was_recently_changed};
+use super::{CheckContext, lacks_comparable_checks};
 use crate::control::database::IncidentId;
 use crate::control::note::SentNotice;
 use crate::world::topology::{MonitorIndex, Topology};
@@ -168,8 +168,9 @@ impl GuaranteeChecker {
         for monitor in 0..self.timers.len() {
             let config = &ctx.topology.monitors[monitor];
             let state = ctx.control.db.monitor_states.get(&monitor);
-            let should_check =
-                config.spec.enabled && !control_plane_down && !was_recently_changed(ctx, monitor);
+            let should_check = config.spec.enabled
+                && !control_plane_down
+                && !lacks_comparable_checks(ctx, monitor);
             let is_unreported_unknown = should_check
                 && state.is_some_and(|state| state.verdict == Verdict::Unknown)
                 && !is_reported_or_suppressed(ctx, monitor);
@@ -178,7 +179,11 @@ impl GuaranteeChecker {
                     .current_down_votes(ctx, monitor, MaxVoteAge::PolicyWithMargin(0))
                     .is_empty();
 
-            let slack = SLACK_MS + config.interval + config.timeout + ctx.topology.group_wait_ms;
+            let slack = config.spec.policy.notify_after_ms()
+                + SLACK_MS
+                + config.interval
+                + config.timeout
+                + ctx.topology.group_wait_ms;
             let timers = &mut self.timers[monitor];
             let no_data_overdue = poll_timer(
                 &mut timers.unknown_since,

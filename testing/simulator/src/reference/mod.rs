@@ -18,12 +18,14 @@
 //! | `silence` | Missing data is neither up nor down, and never a target's outage |
 //! | `results` | Acknowledged results are stored exactly once |
 //! | `uptime` | Verdict history matches the true downtime |
+//! | `incident_times` | Incidents are consistent with each other and with the history |
 //! | `settled` | Everything resolves once the faults end |
 //!
 //! To add an invariant, write a method in the relevant module, call it from [`ReferenceModel::handle_event`],
 //! [`ReferenceModel::tick`] or [`ReferenceModel::finish`], and add a test to `tests.rs` that violates it.
 
 mod guarantees;
+mod incident_times;
 mod notices;
 mod observed;
 mod on_call;
@@ -98,13 +100,14 @@ pub(crate) struct CheckContext<'a> {
     pub(crate) now: i64,
 }
 
-/// Returns `true` if the monitor was changed so recently that results from before the change may
-/// still count.
-fn was_recently_changed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
+/// Returns `true` for a job, and for a monitor that was changed so recently that results from
+/// before the change may still count.
+fn lacks_comparable_checks(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
     let config = &ctx.topology.monitors[monitor];
-    config.changed_at.is_some_and(|changed_at| {
-        ctx.now - changed_at < RECOVERY_GRACE_MS + slow_detection_limit(config)
-    })
+    config.is_job()
+        || config.changed_at.is_some_and(|changed_at| {
+            ctx.now - changed_at < RECOVERY_GRACE_MS + slow_detection_limit(config)
+        })
 }
 
 /// Returns the minimum number of regions that decide the monitor's status, and how many of them
@@ -184,7 +187,7 @@ impl ReferenceModel {
                 violations.extend(self.on_verdict_changed(ctx, *monitor, *from, *to));
             }
             ControlEvent::IncidentChanged { id, subject, kind, row, .. } => {
-                violations.extend(self.notices.on_incident_event(ctx, *id, *subject, *kind));
+                violations.extend(self.notices.on_incident_event(ctx, *id, *subject, *kind, row));
                 violations.extend(TrustChecker::check_incident(ctx, *subject, *kind, row));
             }
             ControlEvent::GroupJoined { group, incident, role } => {
@@ -244,6 +247,7 @@ impl ReferenceModel {
 
         let mut violations = Vec::new();
         match to {
+            _ if ctx.topology.monitors[monitor].is_job() => {}
             // A paused control plane may commit a decision that it made before the pause.
             Verdict::Down if from == to && self.timeliness.is_control_plane_down(ctx.now, 0) => {}
             Verdict::Down => {
@@ -253,7 +257,7 @@ impl ReferenceModel {
                 }
             }
             // A cosmetic edit keeps the verdict while the checks restart.
-            Verdict::Up if from == to && was_recently_changed(ctx, monitor) => {}
+            Verdict::Up if from == to && lacks_comparable_checks(ctx, monitor) => {}
             Verdict::Up => violations.extend(self.missing_data.check_up_verdict(ctx, monitor)),
             Verdict::Degraded | Verdict::Unknown => {}
         }
@@ -267,7 +271,12 @@ impl ReferenceModel {
         ctx: &CheckContext<'_>,
         announced: &[IncidentId],
     ) -> Vec<String> {
-        let (open_monitors, resolved_monitors) = self.notices.monitors_requiring_quorum(announced);
+        // `incident_times` compares the outages that were found late with the history instead.
+        let mut live_ids = announced.to_vec();
+        live_ids.retain(|id| {
+            ctx.control.db.incidents.get(id).is_none_or(|row| row.details.delay.is_none())
+        });
+        let (open_monitors, resolved_monitors) = self.notices.monitors_requiring_quorum(&live_ids);
         let mut violations: Vec<String> = open_monitors
             .iter()
             .filter_map(|monitor| self.check_quorum(ctx, *monitor, "is paged"))
@@ -313,7 +322,7 @@ impl ReferenceModel {
     /// alert.
     fn check_quorum(&self, ctx: &CheckContext<'_>, monitor: usize, claim: &str) -> Option<String> {
         if self.is_clock_rewound(ctx)
-            || was_recently_changed(ctx, monitor)
+            || lacks_comparable_checks(ctx, monitor)
             || rates::has_failure_rate(ctx, monitor)
         {
             return None;
@@ -333,7 +342,7 @@ impl ReferenceModel {
         let config = &ctx.topology.monitors[monitor];
         let vote_count = self.observations.current_down_votes(ctx, monitor, MaxVoteAge::Any).len();
         let should_check = !self.has_clock_step
-            && !was_recently_changed(ctx, monitor)
+            && !lacks_comparable_checks(ctx, monitor)
             && !rates::has_failure_rate(ctx, monitor);
         let name = config.name();
         let (_, quorum) = min_voters_and_quorum(ctx, monitor);
@@ -385,6 +394,7 @@ impl ReferenceModel {
         if !self.has_clock_step {
             let (outages, violations) = uptime::compare_all(ctx);
             self.coverage.outages = outages;
+            self.record_violations(ctx.now, incident_times::check(ctx));
             self.record_violations(ctx.now, violations);
         }
     }

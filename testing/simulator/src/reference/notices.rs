@@ -5,7 +5,7 @@
 //! - Flapping doesn't cause an alert storm.
 
 use super::CheckContext;
-use crate::control::database::{IncidentId, Subject};
+use crate::control::database::{IncidentId, IncidentRow, Subject};
 use crate::control::note::{GroupRole, SentNotice};
 use crate::world::topology::MonitorIndex;
 use hyperverge_control_core::correlation::Verdict;
@@ -35,10 +35,27 @@ struct NotificationCounts {
     group_channels: BTreeSet<usize>,
 }
 
+impl NotificationCounts {
+    /// Restarts the counts of the channels on which a resolved group alert opens for new members.
+    fn start_next_alert(&mut self, notice: &SentNotice) {
+        let has_only_new_members = !notice.newly_announced.is_empty()
+            && !notice.newly_announced.contains(&notice.incident);
+        let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
+        for channel in notice.channels.iter().filter(|_| is_opening && has_only_new_members) {
+            if (self.opened.get(channel), self.resolved.get(channel)) == (Some(&1), Some(&1)) {
+                self.opened.remove(channel);
+                self.resolved.remove(channel);
+            }
+        }
+    }
+}
+
 /// An incident as tracked by the reference model.
 #[derive(Debug, Clone, Copy)]
 struct TrackedIncident {
     subject: Subject,
+    /// When the outage started. An incident that is split from another opens much later.
+    started_at: i64,
     opened_at: i64,
     resolved_at: Option<i64>,
     /// When the incident was reported to users as an outage confirmed by enough regions.
@@ -91,17 +108,26 @@ impl NoticeChecker {
         id: IncidentId,
         subject: Subject,
         kind: EventKind,
+        row: &IncidentRow,
     ) -> Option<String> {
         let name = || crate::report::subject_name(ctx.topology, subject);
         match kind {
             EventKind::Opened => {
                 let opened_at = ctx.now;
+                let started_at = opened_at.min(row.started_at.as_millis() - ctx.control.clock(0));
                 let resolved_at = None;
                 let announced_at = None;
-                self.incidents
-                    .insert(id, TrackedIncident { subject, opened_at, resolved_at, announced_at });
+                self.incidents.insert(
+                    id,
+                    TrackedIncident { subject, started_at, opened_at, resolved_at, announced_at },
+                );
                 if subject.0 == SubjectKind::Monitor {
                     self.by_monitor.entry(subject.1).or_default().push(id);
+                }
+                // A backfilled incident resolves in the same transaction.
+                if row.resolved_at.is_some() {
+                    self.open_incidents.entry(subject).or_default().push(id);
+                    return None;
                 }
                 if subject.0 == SubjectKind::Monitor
                     && !ctx.topology.monitors[subject.1].spec.enabled
@@ -141,6 +167,7 @@ impl NoticeChecker {
         notice: &SentNotice,
     ) -> (Vec<String>, Vec<IncidentId>) {
         let counts = self.counts.entry(notice.incident).or_default();
+        counts.start_next_alert(notice);
         let counter = match notice.kind {
             NoticeKind::Opened if notice.is_low_priority => Some(&mut counts.low_priority),
             NoticeKind::Opened => Some(&mut counts.opened),
@@ -279,8 +306,8 @@ impl NoticeChecker {
     /// failed to justify the alert:
     ///
     /// - Open incidents: the regions must be failing now.
-    /// - Resolved incidents: the regions must have failed at some point since the incident opened.
-    ///   The opening time is returned with the monitor.
+    /// - Resolved incidents: the regions must have failed at some point since the incident started.
+    ///   The start time is returned with the monitor.
     pub(super) fn monitors_requiring_quorum(
         &self,
         announced: &[IncidentId],
@@ -291,7 +318,7 @@ impl NoticeChecker {
             let (SubjectKind::Monitor, monitor) = tracked.subject else { continue };
             match tracked.resolved_at {
                 None => _ = open_monitors.insert(monitor),
-                Some(_) => resolved_monitors.push((monitor, tracked.opened_at)),
+                Some(_) => resolved_monitors.push((monitor, tracked.started_at)),
             }
         }
         (open_monitors, resolved_monitors)

@@ -2,7 +2,7 @@
 //! target is reported as failing intermittently.
 
 use super::timeliness::TimelinessChecker;
-use super::{CheckContext, was_recently_changed};
+use super::{CheckContext, lacks_comparable_checks};
 use crate::scenario::FaultKind;
 use crate::world::topology::MonitorIndex;
 use crate::world::truth::{FailureLevel, FaultEffect};
@@ -81,7 +81,7 @@ pub(super) fn check_failure_rate(
             && !timeliness.overlaps_infrastructure_fault(fault.start_ms, ctx.now)
             && ctx.control.db.distrust_periods.iter().next().is_none()
     };
-    let should_check = config.changed_at.is_none() && !was_recently_changed(ctx, monitor);
+    let should_check = config.changed_at.is_none() && !lacks_comparable_checks(ctx, monitor);
     (should_check
         && state.verdict == Verdict::Up
         && intermittent_faults(ctx, monitor).any(must_be_detected))

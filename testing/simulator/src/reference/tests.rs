@@ -117,6 +117,7 @@ impl Fixture {
 
     fn emit_incident(&mut self, id: u64, subject: Subject, kind: EventKind, cause: &str) {
         let row = IncidentRow {
+            timeline: Default::default(),
             subject,
             verdict: Verdict::Down,
             scope: Scope::Global,

@@ -203,7 +203,7 @@ impl TimelinessChecker {
         let config = &ctx.topology.monitors[monitor];
         let affected_regions =
             config.regions.iter().filter(|region| effect.regions.contains(region)).count();
-        if affected_regions < config.quorum {
+        if config.is_job() || affected_regions < config.quorum {
             return Vec::new();
         }
         // Skip monitors that were changed, because it is unclear which policy's deadline applies.
@@ -245,12 +245,18 @@ impl TimelinessChecker {
             + ctx.topology.group_wait_ms
             + MAX_NOTIFY_DELAY_MS
             + MAX_TRANSACTIONS * ctx.topology.max_transaction_ms;
+        let notify_after = config.spec.policy.notify_after_ms();
+        if notify_after > 0 {
+            deadline += notify_after + config.interval + config.timeout;
+        }
         if notices.has_recent_outage_alert(deadline) {
             deadline += MIN_GROUP_UPDATE_INTERVAL.as_millis();
         } else if config.regions.len() == 1 {
             deadline += SINGLE_REGION_WAIT_MS;
         }
-        if effect.end_ms >= deadline && !may_be_suppressed(ctx, monitor) {
+        let is_interrupted =
+            notify_after > 0 && self.overlaps_infrastructure_fault(*detected_at, deadline);
+        if effect.end_ms >= deadline && !is_interrupted && !may_be_suppressed(ctx, monitor) {
             coverage.notified += 1;
             if !notices.was_announced_by(monitor, *detected_at, deadline) {
                 violations.push(format!(

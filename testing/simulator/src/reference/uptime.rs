@@ -37,7 +37,9 @@ const MAX_BACKDATE_INTERVALS: i64 = 15;
 pub(super) fn compare_all(ctx: &CheckContext<'_>) -> (u64, Vec<String>) {
     let mut outages = 0;
     let mut violations = Vec::new();
-    for monitor in 0..ctx.topology.monitors.len() {
+    for monitor in
+        (0..ctx.topology.monitors.len()).filter(|monitor| !ctx.topology.monitors[*monitor].is_job())
+    {
         let changes = history::compute_verdicts(
             &ctx.control.db,
             ctx.topology,

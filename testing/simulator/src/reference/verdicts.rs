@@ -3,7 +3,7 @@
 use super::observed::{MaxVoteAge, Observations};
 use super::silence::MissingDataChecker;
 use super::timeliness::{MAX_TRANSACTIONS, TimelinessChecker, slow_detection_limit};
-use super::{CheckContext, min_voters_and_quorum, rates, was_recently_changed};
+use super::{CheckContext, lacks_comparable_checks, min_voters_and_quorum, rates};
 use crate::scenario::FaultKind;
 use crate::world::topology::{MonitorIndex, Topology};
 use crate::world::truth::FailureLevel;
@@ -60,7 +60,7 @@ impl VerdictChecker {
             if !config.spec.enabled && state.verdict != Verdict::Unknown {
                 violations.push(format!("{} is {} and paused", config.name(), state.verdict));
             }
-            if !config.spec.enabled || was_recently_changed(ctx, monitor) {
+            if !config.spec.enabled || lacks_comparable_checks(ctx, monitor) {
                 self.timers[monitor] = MismatchTimers::default();
                 missing_data.reset_timer(monitor);
                 continue;

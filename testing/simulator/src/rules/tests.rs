@@ -176,7 +176,7 @@ fn prometheus_resolves_alert_when_series_goes_stale() {
 #[test]
 fn alerting_rule_ignores_results_older_than_max_age() {
     let mut fixture = Fixture::new(ConsecutiveFailures::uptime_kuma());
-    let mut random = Random::new(1, crate::random::Stream::Probes);
+    let mut random = Random::new(1, crate::random::Stream::World);
     let age = MAX_RESULT_AGE_MS + random.between(1, 100);
     let fleet = Fleet { topology: &fixture.topology, connected: &fixture.connected };
     let result = StoredResult {

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 /// Monitor fields that the simulator supports, including their nested fields.
-const SUPPORTED_FIELDS: [&str; 15] = [
+const SUPPORTED_FIELDS: [&str; 16] = [
     "name",
     "kind",
     "target",
@@ -29,6 +29,7 @@ const SUPPORTED_FIELDS: [&str; 15] = [
     "expect.latency",
     "warn.latency",
     "enabled",
+    "heartbeat.grace",
 ];
 /// Monitor keys that only exist in the simulator.
 const SIMULATOR_KEYS: [&str; 4] = ["address", "certificate", "copies", "hosts"];

@@ -106,7 +106,7 @@ impl World {
             match action {
                 Action::Send(message) => self.send_to_control_plane(agent, message),
                 Action::Probe { ticket, check } => {
-                    let response = self.run_check(check.monitor, agent);
+                    let response = self.run_check(&check, agent);
                     self.reference.on_request(check.monitor, self.now, &response);
                     self.counts.confirmation_checks += u64::from(check.confirmation.is_some());
                     let epoch = self.agents[agent].epoch;
@@ -169,7 +169,7 @@ impl World {
         let wait = if delay_ms >= 0 {
             delay_ms
         } else {
-            let wait = RECONNECT_BACKOFF.delay(attempt, self.probe_rng.rng());
+            let wait = RECONNECT_BACKOFF.delay(attempt, self.reconnect_rng.rng());
             i64::try_from(wait.as_millis()).unwrap_or(i64::MAX)
         };
         self.queue.push(self.now + wait.max(1), Event::Connect { agent, epoch });

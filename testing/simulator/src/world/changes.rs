@@ -44,7 +44,7 @@ impl World {
     }
 
     /// Returns a replica that can serve an API request, if there is one.
-    fn pick_api_replica(&mut self) -> Option<usize> {
+    pub(super) fn pick_api_replica(&mut self) -> Option<usize> {
         self.control.pick_replica(self.now).filter(|_| self.control.is_database_reachable(self.now))
     }
 }

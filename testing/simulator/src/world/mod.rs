@@ -12,11 +12,12 @@ mod agents;
 mod changes;
 mod control_plane;
 mod faults;
+mod jobs;
 mod retries;
 
 use crate::agent::{Agent, Check, DownlinkMessage, UplinkMessage};
 use crate::control::ingest::PendingBatch;
-use crate::control::note::{ControlEvent, OverloadDecision, StoredResult};
+use crate::control::note::{ChannelMessage, ControlEvent, OverloadDecision, StoredResult};
 use crate::control::{ControlPlane, PendingTransaction, Task, Work};
 use crate::queue::EventQueue;
 use crate::random::{Random, Stream};
@@ -87,6 +88,8 @@ pub(crate) enum Event {
     Change(usize),
     /// Applies the scenario's acknowledgement with this index.
     Acknowledge(usize),
+    /// Runs the job of the heartbeat monitor with this index.
+    RunJob(usize),
     Tick,
 }
 
@@ -176,6 +179,8 @@ pub struct World {
     pub agents: Vec<Agent>,
     pub event_log: Vec<LogEntry>,
     pub rule_log: Vec<RuleLogEntry>,
+    /// The messages that the channels received, in order.
+    pub messages: Vec<ChannelMessage>,
     pub counts: RunStats,
     pub reference: ReferenceModel,
     pub(crate) queue: EventQueue<Event>,
@@ -183,7 +188,7 @@ pub struct World {
     connections: Vec<Connection>,
     /// Whether each agent has a session, by agent index.
     connected: Vec<bool>,
-    probe_rng: Random,
+    reconnect_rng: Random,
     rules: Vec<Box<dyn Rule>>,
     retry_policy: Option<RetryPolicy>,
 }
@@ -199,13 +204,14 @@ impl World {
             agents: (0..topology.agents.len()).map(Agent::new).collect(),
             event_log: Vec::new(),
             rule_log: Vec::new(),
+            messages: Vec::new(),
             counts: RunStats::default(),
             reference: ReferenceModel::new(scenario, &topology),
             queue: EventQueue::default(),
             links: Links::new(scenario, &topology),
             connections: Vec::new(),
             connected: vec![false; topology.agents.len()],
-            probe_rng: Random::new(options.seed, Stream::Probes),
+            reconnect_rng: Random::new(options.seed, Stream::Reconnections),
             rules: Vec::new(),
             retry_policy: None,
             scenario: scenario.clone(),
@@ -244,6 +250,9 @@ impl World {
         for agent in 0..self.agents.len() {
             let actions = self.agents[agent].start(0);
             self.perform_actions(agent, actions);
+        }
+        for job in self.topology.jobs() {
+            self.queue.push(1_000, Event::RunJob(job));
         }
         self.queue.push(1_000, Event::Tick);
     }
@@ -289,6 +298,7 @@ impl World {
             Event::FaultEnded(index) => self.end_fault(index),
             Event::Change(index) => self.apply_change(index),
             Event::Acknowledge(index) => self.acknowledge(index),
+            Event::RunJob(monitor) => self.run_job(monitor),
             Event::Tick => self.tick(),
         }
     }
@@ -330,7 +340,7 @@ impl World {
                 ControlEvent::ResultStored(result) => self.feed_rules(&result),
                 ControlEvent::BatchCommitted { .. } => self.counts.batches += 1,
                 ControlEvent::Overloaded(decision) => self.counts.overload.record(decision),
-                ControlEvent::MessageSent(_) => {}
+                ControlEvent::MessageSent(message) => self.messages.push(message),
                 event => self.event_log.push(LogEntry { at: self.now, event }),
             }
         }

@@ -2,8 +2,10 @@
 //! HyperVerge agents don't.
 
 use super::World;
-use super::topology::{AgentIndex, MonitorIndex};
+use super::topology::AgentIndex;
 use super::truth::CheckResponse;
+use crate::agent::Check;
+use crate::random::Random;
 use hyperverge_protocol::outcome::Outcome;
 
 /// A policy for retrying failed checks.
@@ -24,14 +26,19 @@ impl World {
     }
 
     /// Runs a check starting now, including any retries, and returns the final response.
-    pub(super) fn run_check(&mut self, monitor: MonitorIndex, agent: AgentIndex) -> CheckResponse {
+    pub(super) fn run_check(&mut self, check: &Check, agent: AgentIndex) -> CheckResponse {
+        let monitor = check.monitor;
+        let region = self.topology.agents[agent].region;
+        let due_at = if check.confirmation.is_some() { self.now } else { check.due_ms };
+        let mut random = Random::for_check(self.topology.seed, monitor, region, due_at);
+
         let mut elapsed = 0;
         let mut attempt = 1;
         let mut wait = self.retry_policy.map_or(0, |retries| retries.initial_delay_ms);
         loop {
             let at = self.now + elapsed;
             let response =
-                self.truth.simulate_check(&self.topology, monitor, agent, at, &mut self.probe_rng);
+                self.truth.simulate_check(&self.topology, monitor, agent, at, &mut random);
             self.counts.checks += 1;
             elapsed += response.duration_ms;
 

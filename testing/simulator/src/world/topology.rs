@@ -14,7 +14,7 @@ use hyperverge_control_core::overload::OverloadLimits;
 use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -92,6 +92,17 @@ pub struct MonitorConfig {
 }
 
 impl MonitorConfig {
+    /// Returns `true` for a heartbeat monitor.
+    pub fn is_job(&self) -> bool {
+        self.spec.kind == Kind::Heartbeat
+    }
+
+    /// Returns the time between a job's runs, in milliseconds. Users pad their intervals, so this is
+    /// 60 to 100% of the interval, depending on the seed.
+    pub fn run_interval(&self) -> i64 {
+        self.interval * (60 + (self.id.as_u128() % 41) as i64) / 100
+    }
+
     /// Returns the network that contains the target's IP address.
     pub fn network(&self) -> Option<String> {
         network_prefix(&self.monitor.address)
@@ -200,6 +211,11 @@ impl Topology {
         build_monitor_config(&updated, &self.regions, current.id)
     }
 
+    /// Returns the heartbeat monitors.
+    pub fn jobs(&self) -> impl Iterator<Item = MonitorIndex> {
+        (0..self.monitors.len()).filter(|monitor| self.monitors[*monitor].is_job())
+    }
+
     /// Returns the agents in `region`.
     pub fn agents_in(&self, region: RegionIndex) -> impl Iterator<Item = AgentIndex> + '_ {
         (0..self.agents.len()).filter(move |agent| self.agents[*agent].region == region)
@@ -237,7 +253,8 @@ fn build_monitor_config(
     let names =
         voting_region_names(requested_regions, regions.iter().map(|region| region.name.as_str()));
     let index = |name: &String| regions.iter().position(|region| region.name == *name);
-    let region_indices: Vec<RegionIndex> = names.iter().filter_map(index).collect();
+    let region_indices: Vec<RegionIndex> =
+        names.iter().filter_map(index).filter(|_| spec.kind != Kind::Heartbeat).collect();
     let quorum = spec.policy.quorum.votes(u32::try_from(region_indices.len()).unwrap_or(u32::MAX));
     let timeout = to_millis(spec.timeout());
 

@@ -7,7 +7,7 @@ use std::ops::Range;
 /// common kind of event.
 fn assert_invariants_hold(seeds: Range<u64>) -> campaign::Summary {
     let count = seeds.end - seeds.start;
-    let summary = campaign::run(seeds.start, count);
+    let summary = campaign::run(campaign::Mode::Single, seeds.start, count);
     assert!(summary.failed_seeds.is_empty(), "{summary}");
     assert_eq!(summary.seeds, count);
 
@@ -78,4 +78,11 @@ fn hourly_monitor_recovers_within_minutes() {
     };
     assert!(resolved.at_ms - opened.at_ms < 360_000, "{:?}", report.notifications);
     assert!(report.confirmations_requested <= 8, "{}", report.confirmations_requested);
+}
+
+#[test]
+fn interruptions_do_not_change_the_outcome() {
+    let summary = campaign::run(campaign::Mode::Paired, 1, 30);
+    assert!(summary.failed_seeds.is_empty(), "{summary}");
+    assert!(summary.notifications_sent > 0 && summary.notifications_suppressed > 0, "{summary}");
 }

@@ -216,7 +216,7 @@ fn suppression_reason(event: &Event, event_number: i64) -> Option<String> {
     plan.suppressions
         .into_iter()
         .find(|suppression| suppression.events.contains(&event_number))
-        .map(|suppression| suppression.explanation)
+        .map(|suppression| suppression.explanation.to_string())
 }
 
 fn not_sent_reason(

@@ -14,7 +14,7 @@ mod timeline;
 
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
-use hyperverge_control_core::ids::{ActorId, GroupId, OrganisationId};
+use hyperverge_control_core::ids::{GroupId, OrganisationId};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::paging::{AlertDeliveryStatus, Cause};
 use hyperverge_control_core::subject::SubjectKind;
@@ -91,8 +91,7 @@ async fn build_responses(
     organisation: OrganisationId,
     incidents: Vec<Incident>,
 ) -> Result<Vec<types::Incident>, Problem> {
-    let acknowledger_ids =
-        incidents.iter().filter_map(|incident| incident.acknowledged_by.map(ActorId::from));
+    let acknowledger_ids = incidents.iter().filter_map(|incident| incident.acknowledged_by);
     let users = UserEmails::load(tx, organisation, acknowledger_ids).await?;
     let groups = load_group_references(tx, organisation, &incidents).await?;
     let delivery_states = alerts::load_delivery_statuses(
@@ -157,10 +156,9 @@ fn incident_view(
         opened_at: ApiTimestamp::from(incident.opened_at),
         resolved_at: incident.resolved_at.map(ApiTimestamp::from),
         acknowledged_at: incident.acknowledged_at.map(ApiTimestamp::from),
-        acknowledged_by: incident.acknowledged_by.map(|id| types::Person {
-            name: incident.acknowledged_as,
-            ..users.user_response(id.into())
-        }),
+        acknowledged_by: incident
+            .acknowledged_by
+            .map(|id| types::Person { name: incident.acknowledged_as, ..users.user_response(id) }),
         cause: incident.cause,
         delivery_error: incident.details.delivery_error,
         group,

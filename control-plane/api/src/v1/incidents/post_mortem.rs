@@ -3,13 +3,12 @@
 use super::participants::UserEmails;
 use crate::caller::Viewer;
 use crate::input::Id;
-use crate::limits;
-use crate::{Api, Problem};
+use crate::{Api, Problem, limits};
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
 use hyperverge_control_core::correlation::RegionView;
-use hyperverge_control_core::ids::{ActorId, ChannelId, GroupId, IncidentId, OrganisationId};
+use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::explain_reason;
 use hyperverge_control_core::post_mortem::{
     self, Comment, DeliveryRecord, Group, Member, PostMortemData, render,
@@ -60,7 +59,7 @@ async fn load_post_mortem_data(
     let deliveries =
         load_deliveries(tx, organisation, &incident, &events, &mut truncated_sections).await?;
     let authors = stored_comments.iter().map(|comment| comment.author_id);
-    let acknowledged_by = incident.acknowledged_by.map(ActorId::from);
+    let acknowledged_by = incident.acknowledged_by;
     let users = UserEmails::load(tx, organisation, authors.chain(acknowledged_by)).await?;
     let target =
         notices::monitor_target(tx, organisation, incident.subject_kind, &incident.subject_id)

@@ -40,6 +40,8 @@ pub(super) struct WebhookData<'a> {
     started_at: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     start_uncertain: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    duration_uncertain: bool,
     opened_at: String,
     resolved_at: Option<String>,
     recovered_at: Option<String>,
@@ -122,6 +124,7 @@ impl<'a> WebhookBody<'a> {
             regions: notice.regions.iter().map(region_data).collect(),
             started_at: rfc3339(notice.started_at),
             start_uncertain: notice.is_start_uncertain,
+            duration_uncertain: notice.is_duration_uncertain(),
             opened_at: rfc3339(notice.opened_at),
             resolved_at: notice.resolved_at.map(rfc3339),
             recovered_at: notice.recovered_at.or(notice.resolved_at).map(rfc3339),

@@ -99,7 +99,7 @@ pub(super) fn build_facts(notice: &Notice) -> Vec<Fact> {
     } else {
         add_fact("Since", Some(format_start(notice, since)));
         add_fact("Severity", Some(sanitise_line(&notice.severity)));
-        add_fact(Fact::ACTION, suggest_action(notice).map(str::to_owned));
+        add_fact(Fact::ACTION, suggest_action(notice));
     }
     let runbook = notice.runbook.as_deref();
     add_fact(Fact::RUNBOOK, runbook.map(|url| sanitise_with_limit(url, MAX_RUNBOOK_CHARS)));
@@ -116,15 +116,21 @@ fn describe_target(notice: &Notice) -> Option<String> {
     })
 }
 
-fn suggest_action(notice: &Notice) -> Option<&'static str> {
+fn suggest_action(notice: &Notice) -> Option<String> {
     if !is_about_missing_data(notice) {
         return None;
     }
     let regions_without_data = notice.regions.iter().filter(|region| region.state == "unknown");
-    regions_without_data
+    let fix = regions_without_data
         .filter_map(|region| region.reason.as_deref())
         .chain(notice.cause.as_deref().filter(|cause| *cause == TOO_FEW_REGIONS))
-        .find_map(suggested_fix)
+        .find_map(suggested_fix)?;
+
+    if notice.subject.kind == "monitor" && notice.verdict == "down" {
+        Some(format!("Check the service first. A region also has no data. {fix}"))
+    } else {
+        Some(fix.to_owned())
+    }
 }
 
 /// Returns `true` if the notification is about missing data. Advice about agents would be

@@ -19,7 +19,7 @@ use super::desired::MuteState;
 use super::sent::SentAlerts;
 use super::{AlertKey, AlertSnapshot};
 use crate::correlation::{RegionState, Verdict};
-use crate::ids::{ChannelId, IncidentId, UserId};
+use crate::ids::{ActorId, ChannelId, IncidentId};
 use crate::incident::{Details, EventKind, Incident, IncidentState};
 use crate::notification::suppression::Suppression;
 use crate::paging::{RecipientResolver, TimelineNote};
@@ -44,7 +44,7 @@ pub struct InheritedAcknowledgement {
     pub incident_id: IncidentId,
     /// The name of the earlier member's monitor.
     pub source_name: String,
-    pub acknowledged_by: UserId,
+    pub acknowledged_by: ActorId,
     pub acknowledged_as: Option<String>,
 }
 
@@ -53,7 +53,7 @@ struct HandledAlert<'a> {
     /// When the alert's first member started failing.
     started_at: Timestamp,
     /// One open member for each user or channel that acknowledged part of the alert.
-    sources: BTreeMap<UserId, &'a Incident>,
+    sources: BTreeMap<ActorId, &'a Incident>,
 }
 
 impl InheritedAcknowledgement {

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | All members are resolved | `resolved`, after giving any other failing incidents in the group time to recover |
 //! | Nothing was sent yet, or a warning became an outage | `opened` |
-//! | The severity or stage increased | `widened` |
+//! | The severity or stage increased, or an outage was confirmed | `widened` |
 //! | Members were added | `widened`, at most once a minute |
 //! | An escalation step is due | `reminder` |
 //! | The failure became global or recurred | `widened`, skipped on human-facing channels within a minute of another message |
@@ -230,8 +230,10 @@ impl<'a> Reconciler<'a> {
             .map(|member| AlertLevel::from_incident(member.incident))
             .filter(|level| level.is_worse_than(sent_level));
         if let Some(finding) = higher_levels.map(|level| level.finding).max() {
+            // Confirming an unconfirmed outage only updates its alert.
+            let is_new_problem = finding > sent_level.finding && !sent_level.finding.is_outage();
             return Some((
-                if finding > sent_level.finding { NoticeKind::Opened } else { NoticeKind::Widened },
+                if is_new_problem { NoticeKind::Opened } else { NoticeKind::Widened },
                 step,
             ));
         }

@@ -36,7 +36,7 @@ mod wording;
 
 use super::{MonitorRouting, PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
 use crate::correlation::Verdict;
-use crate::ids::{ChannelId, GroupId, IncidentId, MonitorId, UserId};
+use crate::ids::{ActorId, ChannelId, GroupId, IncidentId, MonitorId};
 use crate::incident::{Announcement, Details, Incident, Track};
 use crate::notification::Notice;
 use crate::severity::Severity;
@@ -71,7 +71,7 @@ pub struct AlertSnapshot {
     /// The latest passed checks of the monitors in [`Self::later_members`].
     pub passed_checks: BTreeMap<MonitorId, Vec<PassedCheck>>,
     /// The team editors who acknowledged an incident. Only needed if there are later members.
-    pub team_editors: BTreeSet<UserId>,
+    pub team_editors: BTreeSet<ActorId>,
     /// Incidents with a change whose notification is still pending.
     pub pending_incidents: BTreeSet<IncidentId>,
     /// Incidents that were approved for notification at or after this time still need their alerts

@@ -13,6 +13,7 @@ use super::{
 };
 use crate::ids::GroupId;
 use crate::notification::NoticeKind;
+use crate::paging::stored_reason::StoredReason;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -110,23 +111,23 @@ impl<'a> Planner<'a> {
         self.plan
     }
 
-    fn discard_notifications(&mut self, candidate: &Candidate, explanation: &str) {
+    fn discard_notifications(&mut self, candidate: &Candidate, explanation: StoredReason) {
         self.plan.dismissals.push(DismissedNotifications {
             incident_id: candidate.incident_id,
             events: pending_event_numbers(candidate),
-            explanation: explanation.to_owned(),
+            explanation,
         });
     }
 
     /// Discards the incident's pending outage notifications. Low-priority notifications remain
     /// pending.
-    fn discard_outage_notifications(&mut self, candidate: &Candidate, explanation: &str) {
+    fn discard_outage_notifications(&mut self, candidate: &Candidate, explanation: StoredReason) {
         let outage_notifications =
             candidate.pending.iter().filter(|notification| !notification.is_low_priority);
         self.plan.dismissals.push(DismissedNotifications {
             incident_id: candidate.incident_id,
             events: outage_notifications.map(|notification| notification.event_number).collect(),
-            explanation: explanation.to_owned(),
+            explanation,
         });
     }
 
@@ -135,7 +136,7 @@ impl<'a> Planner<'a> {
         candidate: &'a Candidate,
         until: Timestamp,
         reason: SuppressionReason,
-        explanation: String,
+        explanation: StoredReason,
     ) {
         let phase = SuppressionPhase::current(candidate, &self.graph, self.now);
         let due_notifications = candidate

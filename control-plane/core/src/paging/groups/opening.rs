@@ -8,7 +8,7 @@ use crate::paging::late::next_discovery_check;
 use crate::paging::stage::NotificationStep;
 use crate::paging::stored_reason::StoredReason;
 use crate::paging::warnings::WarningIndex;
-use crate::paging::{Candidate, Group, GroupRef, SuppressionReason};
+use crate::paging::{AlertDecision, AwaitedResults, Candidate, Group, GroupRef, SuppressionReason};
 use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,7 @@ impl<'a> Planner<'a> {
                 candidate,
                 until,
                 SuppressionReason::Group,
-                StoredReason::AwaitingRelatedWarnings.description().to_owned(),
+                StoredReason::AwaitingRelatedWarnings,
             );
             false
         });
@@ -50,9 +50,11 @@ impl<'a> Planner<'a> {
         due_indices.retain(|position| {
             let candidate = &input.candidates[*position];
             // If the monitor is down again, its recovery must be reported before the new outage.
-            let must_wait = candidate.awaits_related_outages && candidate.verdict != Verdict::Down;
+            let must_wait = candidate.decision
+                == AlertDecision::Wait(AwaitedResults::RelatedOutages)
+                && candidate.verdict != Verdict::Down;
             if must_wait {
-                let explanation = StoredReason::AwaitingRelatedOutages.description().to_owned();
+                let explanation = StoredReason::AwaitingRelatedOutages;
                 self.suppress(candidate, until, SuppressionReason::Group, explanation);
             }
             !must_wait

@@ -12,7 +12,10 @@ fn dependent_monitor_alerts_are_merged_into_parent_alert() {
         (parent_down_plan.announcements.len(), parent_down_plan.announcements[0].incident_id),
         (1, id(1))
     );
-    assert_eq!(parent_down_plan.suppressions[0].explanation, "dependency monitor-1 is down");
+    assert_eq!(
+        parent_down_plan.suppressions[0].explanation.description(),
+        "dependency monitor-1 is down"
+    );
     assert_eq!(parent_down_plan.new_groups[0].suppressed, [id(2)]);
     assert_eq!(
         parent_down_plan.new_groups[0].summary,
@@ -131,7 +134,7 @@ fn parent_last_seen_down_briefly_suppresses_dependent_alerts() {
     let suppressed_plan = plan_recent_failure(NOW - ms(5_999));
     assert_eq!(suppressed_plan.announcements.len(), 0);
     assert_eq!(
-        suppressed_plan.suppressions[0].explanation,
+        suppressed_plan.suppressions[0].explanation.description(),
         "dependency monitor-1 was down when it was last checked"
     );
     assert!(suppressed_plan.suppressions[0].until <= NOW - ms(5_999) + ms(120_000));

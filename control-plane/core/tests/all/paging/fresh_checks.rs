@@ -5,10 +5,10 @@ use crate::fixtures::open_outage;
 use crate::units::ms;
 use hyperverge_control_core::correlation::{LatestResults, Verdict};
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::notification::NoticeKind::{Opened, Resolved};
+use hyperverge_control_core::notification::NoticeKind::Opened;
 use hyperverge_control_core::paging::{
     Candidate, MonitorFacts, PagingSnapshot, ParentState, QueuedNotification, StoredReason,
-    SuppressionPhase,
+    SuppressionHistory, SuppressionPhase,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -71,26 +71,12 @@ fn timeout_counts_from_paced_start_of_check() {
 
 #[test]
 fn recovery_found_by_the_new_check_sends_nothing() {
-    let resolved_after = |duration_ms: i64| Candidate {
-        resolved: true,
-        ended_at: Some(NOW - ms(300_000 - duration_ms)),
-        pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
-        ..released(1, 300_000, 400_000, None)
-    };
-    assert!(!is_announced(resolved_after(1_000)));
-    assert!(is_announced(resolved_after(-30_000)), "late results show an unsuppressed outage");
-    assert!(is_announced(resolved_after(200_000)), "late results show that the outage went on");
-
     let plan = plan_candidates(vec![Candidate {
         verdict: Verdict::Up,
         ..released(1, 9_000, 20_000, None)
     }]);
     let [dismissal] = &plan.dismissals[..] else { panic!("{plan:?}") };
-    assert_ne!(
-        dismissal.explanation,
-        StoredReason::QuorumLost.description(),
-        "it must not be announced late"
-    );
+    assert_eq!(dismissal.explanation, StoredReason::EndedWhileSuppressed);
 }
 
 #[test]
@@ -126,7 +112,7 @@ fn dependant_is_checked_soon_after_its_dependency_recovers() {
 #[test]
 fn suppressed_alert_is_dropped_once_its_incident_is_settling() {
     let spec = br#"{ "name": "shop", "target": "https://example.com/" }"#;
-    let is_dropped = |settle_until, suppression_phase| {
+    let is_dropped = |settle_until, suppression_phase: SuppressionPhase| {
         let incident = open_outage(NOW - ms(130_000));
         let monitor = MonitorFacts {
             spec: MonitorSpec::from_json(spec).unwrap().into(),
@@ -142,7 +128,12 @@ fn suppressed_alert_is_dropped_once_its_incident_is_settling() {
             latest_outcomes: Default::default(),
             output: None,
         };
+        let window = suppression_phase.ended_at().map(|end| incident.started_at..end);
         let snapshot = PagingSnapshot {
+            suppression_history: SuppressionHistory {
+                monitors: [(MonitorId::nil(), Vec::from_iter(window))].into(),
+                ..SuppressionHistory::default()
+            },
             pending_notifications: vec![QueuedNotification {
                 incident_id: incident.id,
                 pending: pending_intent(1, Opened, NOW),

@@ -1,6 +1,7 @@
 //! Tests the notifications for outages that only the verdict history reveals or confirms.
 
 use crate::ingest::fleet::Fleet;
+use crate::ingest::maintenance::add_maintenance;
 use crate::ingest::record::{recalculate_history, report, time_by_verdict};
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
@@ -94,17 +95,23 @@ async fn dropped_alert_is_sent_once_when_history_confirms_outage() {
 }
 
 #[tokio::test]
-async fn silenced_alert_is_not_sent_when_history_confirms_outage() {
-    on_both_databases(async |store| {
-        let mut fleet = fleet_with_channel(store, 2).await;
-        let silence = "UPDATE page_intents SET hold_reason = 'suppressed by the silence deploy'";
-        drop_alert_then_recover(&mut fleet, silence).await;
+async fn suppressed_alert_is_only_sent_if_a_check_failed_after_the_window() {
+    for (window_end, expected_count) in [(60, 0), (50, 0), (40, 1)] {
+        on_both_databases(async |store| {
+            let mut fleet = fleet_with_channel(store, 2).await;
+            let hold =
+                "UPDATE page_intents SET hold_reason = 'suppressed by the maintenance window'";
+            drop_alert_then_recover(&mut fleet, hold).await;
+            let window = Timestamp::from_secs(fleet.slot + 10)
+                ..Timestamp::from_secs(fleet.slot + window_end);
+            add_maintenance(&fleet, window).await;
 
-        recalculate_history(&fleet).await;
-        postpone_remaining_history(&fleet).await;
-        assert!(send_notifications(&fleet).await.is_empty());
-    })
-    .await;
+            recalculate_history(&fleet).await;
+            postpone_remaining_history(&fleet).await;
+            assert_eq!(send_notifications(&fleet).await.len(), expected_count, "{window_end}");
+        })
+        .await;
+    }
 }
 
 #[tokio::test]

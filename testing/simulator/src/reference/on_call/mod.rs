@@ -87,8 +87,9 @@ pub(super) fn check(
     let mut findings = Findings::default();
     // It is unclear which policy, routes and labels apply to a monitor that was changed.
     let monitors = (0..ctx.topology.monitors.len()).map(|index| run.target(index));
-    let targets: Vec<Target<'_>> =
-        monitors.filter(|target| target.config.changed_at.is_none()).collect();
+    let targets: Vec<Target<'_>> = monitors
+        .filter(|target| target.config.changed_at.is_none() && !target.config.is_job())
+        .collect();
 
     for target in &targets {
         fresh_evidence::check(&run, target, &mut findings);

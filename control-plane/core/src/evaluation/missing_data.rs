@@ -1,0 +1,52 @@
+//! Decides from when an unknown verdict counts towards an alert.
+
+use super::MonitorSnapshot;
+use crate::correlation::{AGENT_OFFLINE, Evaluation, RegionState, RegionView};
+use crate::incident::UNCONFIRMED_AFTER;
+use crate::time::{TimeDelta, Timestamp};
+
+/// How long the missing regions get to reconnect once results can arrive again. Without this, a
+/// region that is permanently blocked could alert just by reconnecting first.
+const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
+
+/// Returns when the wait for an alert started, given that the verdict became unknown at `since`.
+///
+/// Missing data only counts while it could have been received. A failure that the missing regions
+/// can't confirm is measured in check times instead, as it is in the verdict history.
+pub(super) fn wait_started_at(
+    snapshot: &MonitorSnapshot,
+    evaluation: &Evaluation,
+    since: Timestamp,
+) -> Option<Timestamp> {
+    let MonitorSnapshot { monitor, results_delayed_until, .. } = snapshot;
+    let Some(failing_since) = evaluation.first_down_at() else {
+        return Some(
+            monitor.results_missing_since(
+                results_delayed_until.map_or(since, |until| until.max(since)),
+            ),
+        );
+    };
+    // A failure that has already ended is left to the history.
+    if evaluation.last_failed_at.is_none() && !evaluation.is_failure_rate() {
+        return None;
+    }
+
+    let first_missed_check = |view: &RegionView| {
+        let region = monitor.regions.iter().find(|region| region.region == view.region)?;
+        let assignment =
+            region.assignment.as_ref().filter(|_| view.reason.as_deref() == Some(AGENT_OFFLINE))?;
+        Some(assignment.slots.due_at(assignment.slots.first_after(assignment.complete_through?)))
+    };
+    let mut gap_starts: Vec<Timestamp> = evaluation
+        .regions_in(RegionState::Unknown)
+        .map(|view| first_missed_check(view).or(view.since).unwrap_or(since))
+        .collect();
+    gap_starts.sort_unstable();
+    let deciding_gap =
+        gap_starts.get(evaluation.quorum.saturating_sub(evaluation.down + 1) as usize);
+
+    let started_at = failing_since.max(deciding_gap.copied().unwrap_or(since));
+    let earliest_start =
+        results_delayed_until.map(|until| until + RECONNECT_GRACE_PERIOD - UNCONFIRMED_AFTER);
+    Some(monitor.results_missing_since(earliest_start.map_or(started_at, |at| at.max(started_at))))
+}
