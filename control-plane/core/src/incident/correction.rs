@@ -92,7 +92,7 @@ pub fn confirm_late(incident: &Incident, delay: DetectionDelay) -> CorrectedSpan
 
     let time_range = format_time_range(started_at, incident.ended_at());
     let event = Some(format!(
-        "Delayed check results confirm an outage {time_range}, so it is being reported now"
+        "Delayed check results confirm an outage {time_range}, so its alert is being reconsidered"
     ));
     CorrectedSpan { started_at, recovered_at, summary, details, event }
 }

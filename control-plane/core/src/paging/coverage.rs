@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Rechecks confirm a recovery within this time, however long the monitor's interval is.
-const MAX_RECOVERY_TIME: TimeDelta = TimeDelta::from_mins(5);
+/// Time allowed for a dependency's recovery to be confirmed, after its first successful check.
+const MAX_RECOVERY_TIME: TimeDelta = TimeDelta::from_secs(30);
 
 /// The silences, maintenance windows and dependency outages during some past outages.
 #[derive(Debug, Clone, Default)]

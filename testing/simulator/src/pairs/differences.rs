@@ -15,7 +15,7 @@ const CLOCK_ERROR_MS: i64 = 1_000;
 /// Time allowed to reconnect and process the backlog after an interruption, in milliseconds.
 const CATCH_UP_MS: i64 = 90_000;
 /// How long after its dependency's recovery a monitor is checked again, in milliseconds.
-const DEPENDENCY_GRACE_MS: i64 = 160_000;
+const DEPENDENCY_GRACE_MS: i64 = 60_000;
 
 /// Describes the differences that an interruption must not cause.
 pub(super) fn find(

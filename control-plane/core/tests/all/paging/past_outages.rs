@@ -73,7 +73,7 @@ fn alert_needs_a_failure_after_notify_after() {
 fn dependency_only_suppresses_the_failures_that_it_explains() {
     for (mut fields, recovered_at, is_outdated, expected) in [
         (json!({}), 1_590, false, SUPPRESSED),
-        (json!({}), 1_200, false, AlertDecision::Send),
+        (json!({}), 1_530, false, AlertDecision::Send),
         (json!({}), 1_590, true, AlertDecision::Wait(AwaitedResults::RelatedOutages)),
         (json!({ "labels": { "severity": "warning" } }), 1_590, false, AlertDecision::Send),
         (json!({ "policy": { "notify_after": "1h" } }), 1_590, false, AlertDecision::Send),
