@@ -27,7 +27,7 @@ pub enum AlertDecision {
     #[default]
     Undecided,
     Wait(AwaitedResults),
-    /// The outage is over, but timely results would have alerted.
+    /// The outage has ended, but timely results would have alerted.
     Send,
     Suppress(StoredReason),
 }

@@ -63,7 +63,7 @@ pub struct PagingSnapshot {
     pub delivery_statuses: BTreeMap<IncidentId, AlertDeliveryStatus>,
     pub suppressions: Vec<Suppression>,
     pub job_maintenance: JobMaintenance,
-    /// The past suppressions of the incidents that [ended without an alert](Self::ended_without_alert).
+    /// Suppression history for incidents that [ended without an alert](Self::ended_without_alert).
     pub suppression_history: SuppressionHistory,
     /// Resolved incidents whose duration may still be corrected by late results.
     pub uncertain_durations: BTreeSet<IncidentId>,

@@ -33,7 +33,7 @@ pub struct RepairSnapshot<'a> {
     pub open_incident: Option<&'a OpenIncident>,
     /// The periods in which no gateway was running. Only needed if results were late.
     pub downtimes: &'a [Range<Timestamp>],
-    /// The past suppressions of the incidents that resolved without an outage alert.
+    /// Suppression history for incidents that resolved without an outage alert.
     pub suppression_history: &'a SuppressionHistory,
     pub group_wait: TimeDelta,
 }

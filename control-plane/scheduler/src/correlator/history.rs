@@ -8,7 +8,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{StoreError, Tx, monitors, record, suppressions, uptime};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Loads the past suppressions and uncertain starts of the incidents with pending notifications.
+/// Loads the suppression history and uncertain start times of incidents with pending notifications.
 pub(super) async fn load_outage_history(
     tx: &mut Tx,
     organisation_id: OrganisationId,

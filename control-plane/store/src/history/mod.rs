@@ -40,7 +40,7 @@ pub use revisions::{load_revisions, load_revisions_by_monitor};
 /// kept.
 const MAX_DISTRUST_PERIODS: i64 = 1_000;
 
-/// Selects what is known about the agents' trust in the past.
+/// Selects which periods of agent distrust apply to historical results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrustView {
     /// What live evaluation knew at the time, which replays must reproduce.

@@ -18,7 +18,7 @@ pub(super) struct MonitorOutcome {
     pub(super) has_failure_rate: bool,
 }
 
-/// An outage that a channel was told about.
+/// An outage that was reported to a channel.
 pub(super) struct ReportedOutage {
     pub(super) channel: usize,
     /// The incident's final start and end.
