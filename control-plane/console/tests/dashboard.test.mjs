@@ -51,6 +51,15 @@ const problemTitles = (overrides) =>
     ({ title }) => title,
   );
 
+test("unacknowledged outages precede acknowledged outages and warnings", () => {
+  const incidents = [
+    makeIncident("slow", "degraded"),
+    { ...makeIncident("known", "down"), acknowledged_by: "admin" },
+    makeIncident("new", "down"),
+  ];
+  assert.deepEqual(problemTitles({ incidents }), ["new", "known", "slow"]);
+});
+
 test("overall status is up only if all data is available and healthy", () => {
   assert.equal(overallStatus(COUNTS, makeRegions(), true).state, "up");
   const statuses = [

@@ -1,5 +1,5 @@
 // Builds the dashboard's list of active problems from incidents, agents and channels.
-import { flatGroup, least, sum } from "d3-array";
+import { flatGroup, least, sort, sum } from "d3-array";
 import type {
   Agent,
   BoardCounts,
@@ -34,6 +34,7 @@ const CAPITALISED_KINDS = ["agent", "region", "database"];
 export interface ActiveProblem {
   /** Outages are shown in red, and other problems as warnings. */
   isOutage: boolean;
+  isAcknowledged?: boolean;
   title: string;
   /** Details such as the affected regions and the notification status. */
   notes: string[];
@@ -65,6 +66,7 @@ export function incidentProblem(incident: Incident, monitor?: BoardItem): Active
   const group = sharedCause(incident);
   const commonFields = {
     isOutage: incidentState(incident) === "down",
+    isAcknowledged: Boolean(incident.acknowledged_by),
     subjectIds: [subject.id],
     since: incident.started_at,
     to: `/incidents/${incident.id}`,
@@ -119,6 +121,7 @@ function groupProblem(
 
   return {
     isOutage: incidents.some((member) => incidentState(member) === "down"),
+    isAcknowledged: (group.acknowledged_count ?? 0) >= count,
     title: groupTitle(group),
     notes: [
       abbreviateNames(
@@ -199,8 +202,8 @@ function countCoveredMonitors(
 }
 
 /**
- * Returns all active problems, outages first. Offline agents and failing channels are included
- * immediately, without waiting for their incidents to open.
+ * Returns all active problems, starting with unacknowledged outages. Offline agents and failing
+ * channels are included immediately, without waiting for their incidents to open.
  */
 export function activeProblems(sources: ProblemSources): ActiveProblem[] {
   const { counts, incidents, agents, channels } = sources;
@@ -252,7 +255,11 @@ export function activeProblems(sources: ProblemSources): ActiveProblem[] {
     ...problemsWithoutIncident("degraded"),
   ];
 
-  return problems.sort((a, b) => Number(b.isOutage) - Number(a.isOutage));
+  return sort(
+    problems,
+    ({ isOutage }) => !isOutage,
+    ({ isAcknowledged = false }) => isAcknowledged,
+  );
 }
 
 /** The status to show when there are no active problems. Missing data never counts as up. */
