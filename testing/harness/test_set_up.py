@@ -138,14 +138,18 @@ class SetUpTest(unittest.TestCase):
         )
         self.assertFalse((self.checkout / ".test").exists())
 
-    def test_unsupported_versions_are_reported_together(self) -> None:
+    def test_macos_is_supported(self) -> None:
         self.fake("uname", "echo Darwin")
+        self.assertEqual(self.shell("scripts/set-up --check node receivers"), "")
+
+    def test_unsupported_versions_are_reported_together(self) -> None:
+        self.fake("uname", "echo FreeBSD")
         self.fake("rustc", "echo rustc 1.63.0")
         self.fake("rustup", "exit 1")
         self.fake("python3", '[ "$1" = --version ] && echo Python 3.9.2')
 
         output = self.shell("scripts/set-up rust node receivers", status=1)
-        for expected in ("found Darwin", "found 1.63.0", "found 3.9.2", "rustup update"):
+        for expected in ("found FreeBSD", "found 1.63.0", "found 3.9.2", "rustup update"):
             self.assertIn(expected, output)
         self.assertFalse((self.checkout / ".test").exists())
 
