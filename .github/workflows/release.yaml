@@ -66,9 +66,34 @@ jobs:
           if-no-files-found: error
           retention-days: 7
 
+  audit:
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make audit
+
+  scan:
+    needs: archives
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          pattern: images-*
+          merge-multiple: true
+          path: target/image-archives
+      - run: make scan-images
+
   # The only job that may write. It compiles nothing.
   publish:
-    needs: [test, archives, packages]
+    needs: [test, archives, packages, audit, scan]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
