@@ -159,7 +159,8 @@ spec:
           startupProbe:
             httpGet: { path: /live, port: http }
             periodSeconds: 2
-            failureThreshold: 150
+            # Allow an hour, because an upgrade backs up a SQLite database before the server listens.
+            failureThreshold: 1800
           livenessProbe:
             httpGet: { path: /live, port: http }
           readinessProbe:

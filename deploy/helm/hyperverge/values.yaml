@@ -96,6 +96,9 @@ controlPlane:
     enabled: false
     # The Gateways to attach to, such as [{ name: public, namespace: gateways }].
     parentRefs: []
+    # Request timeout, or `gateway` to use the Gateway's own. Defaults to 15m, because a deployment gate can stream results for
+    # over ten minutes. On GKE, which doesn't support route timeouts, the default is `gateway`.
+    timeout: ""
 
 # Agents to deploy. Names may contain lower-case letters, digits and hyphens. A region can have multiple entries.
 agents: {}

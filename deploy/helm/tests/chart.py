@@ -12,7 +12,7 @@ CHART = ROOT / "deploy/helm/hyperverge"
 CONTROL_PLANE = "StatefulSet/hv-control-plane"
 
 
-def helm_template(values, chart=CHART):
+def helm_template(values, chart=CHART, options=()):
     command = [
         os.environ.get("HELM", "helm"),
         "template",
@@ -22,13 +22,14 @@ def helm_template(values, chart=CHART):
         "1.35",
         "--values",
         "-",
+        *options,
     ]
     return subprocess.run(command, input=values, text=True, capture_output=True, check=False)
 
 
-def render(values, chart=CHART):
+def render(values, chart=CHART, options=()):
     """Renders the chart, and returns the Kubernetes objects keyed by `Kind/name`."""
-    result = helm_template(values, chart)
+    result = helm_template(values, chart, options)
     assert result.returncode == 0, f"{values}\n{result.stderr}"
     return {
         f"{item['kind']}/{item['metadata']['name']}": item

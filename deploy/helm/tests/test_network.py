@@ -54,6 +54,19 @@ class Network(unittest.TestCase):
         )
         self.assertEqual(route["hostnames"], ["a.example"])
 
+    def test_route_has_a_timeout_unless_the_gateway_rejects_it(self):
+        gke = ["--api-versions", "networking.gke.io/v1/GCPBackendPolicy"]
+        for timeout, options, expected in (
+            ("null", [], {"request": "15m"}),
+            ("gateway", [], None),
+            ("''", gke, None),
+            ("1m30s", gke, {"request": "1m30s"}),
+        ):
+            route = f"{{ enabled: true, parentRefs: [{{ name: a }}], timeout: {timeout} }}"
+            values = f"controlPlane: {{ publicUrl: 'https://a.example', httpRoute: {route} }}"
+            rules = render(values, options=options)["HTTPRoute/hv-control-plane"]["spec"]["rules"]
+            self.assertEqual(rules[-1].get("timeouts"), expected, timeout)
+
     def test_env_replaces_the_listen_address(self):
         objects = render("controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '[::]:4000' } }")
         variables = env_vars(containers(objects["StatefulSet/hv-control-plane"])[0])

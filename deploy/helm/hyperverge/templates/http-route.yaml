@@ -24,4 +24,10 @@ spec:
     {{- end }}
     - matches: [{ path: { type: PathPrefix, value: {{ include "hyperverge.pathPrefix" . | default "/" }} } }]
       backendRefs: [{ name: {{ .Release.Name }}-control-plane, port: 4000 }]
+      {{- /* GKE's Gateway controller rejects a route that has timeouts. */}}
+      {{- $isGke := .Capabilities.APIVersions.Has "networking.gke.io/v1/GCPBackendPolicy" }}
+      {{- $timeout := $route.timeout | default (ternary "gateway" "15m" $isGke) }}
+      {{- if ne $timeout "gateway" }}
+      timeouts: { request: {{ $timeout }} }
+      {{- end }}
 {{- end }}
