@@ -5,27 +5,12 @@
 #
 # --allow lets checks reach a private address or network, such as 10.0.0.0/8.
 # An enrolled host is left unchanged. If enrolment fails, the installation is rolled back.
+# shellcheck source-path=SCRIPTDIR
 set -euf
 
-# When it serves this script, the control plane fills in its URL, and each package's checksum and name.
-url=''
-packages=''
+. ./common.sh
 
-CONFIG=/etc/hyperverge/agent.toml
-PROXY_FILE=/etc/hyperverge/agent.env
 ONLINE_SECONDS=30
-PATH=$PATH:/usr/sbin:/sbin
-
-has_command() { command -v "$1" >/dev/null 2>&1; }
-fail() { printf '%s\n' "$*" >&2; exit 1; }
-as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
-
-# Runs an agent command with the same user and proxy settings as the service.
-agent() {
-    # shellcheck disable=SC2016
-    as_root runuser -u hyperverge-agent -- \
-        env -i sh -c 'set -a; [ ! -r "$0" ] || . "$0"; exec /usr/bin/hyperverge-agent "$@"' "$PROXY_FILE" "$@"
-}
 
 read_arguments() {
     networks=
@@ -52,39 +37,6 @@ is_enrolled() {
     as_root test -e /var/lib/hyperverge-agent/enrollment.json && return
     # The configuration may specify a different state directory, so ask the agent too.
     [ -x /usr/bin/hyperverge-agent ] && agent enroll --once - </dev/null >/dev/null 2>&1
-}
-
-choose_package() {
-    if [ -e /etc/debian_version ] && has_command apt-get; then
-        kind=deb architecture=$(dpkg --print-architecture) suffix=_$architecture.deb
-    elif has_command rpm; then
-        kind=rpm architecture=$(uname -m) suffix=.$architecture.rpm
-    else
-        fail "The installer requires apt or rpm, but found neither. Run the agent in a container instead."
-    fi
-    entry=$(printf '%s\n' "$packages" | grep "$suffix\$" | head -n 1)
-    [ -n "$entry" ] ||
-        fail "The control plane has no $kind agent package for $architecture, so nothing was installed. Build one with \`make $kind\` for that architecture, copy it from target/packages to the control plane's server.agent_packages directory, then generate a new install command."
-    name=${entry##* }
-}
-
-download() {
-    curl --fail --silent --show-error --globoff --retry 3 --output "$temp_dir/$name" "$url/install/$name" ||
-        fail "Could not download $url/install/$name. Nothing was installed."
-    (cd "$temp_dir" && printf '%s\n' "$entry" | sha256sum -c >/dev/null 2>&1) ||
-        fail "Checksum mismatch for $name: the download is corrupt or has been modified. Nothing was installed."
-}
-
-# Waits for the dpkg lock, which other processes often hold just after the first boot.
-apt() {
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get --yes -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@"
-}
-
-install_package() {
-    case $kind in
-        deb) apt install "$temp_dir/$name" ;;
-        rpm) as_root rpm --upgrade --replacepkgs --nosignature "$temp_dir/$name" ;;
-    esac
 }
 
 roll_back() {
@@ -145,13 +97,12 @@ report_enrolled() {
     (wait_until_online) ||
         fail "If the control plane has moved to a new address, pass a new enrolment token to \`runuser -u hyperverge-agent -- hyperverge-agent enroll\`, and restart the agent."
     agent status
+    echo "To upgrade the agent, run the command from \`hyperverge agents upgrade-command\`."
     echo "$reenrol_hint"
     [ -z "$networks" ] || echo "To allow the networks, run: sudo hyperverge-agent allow$networks && sudo systemctl restart hyperverge-agent"
 }
 
 main() {
-    # The install command downloads this script to a temporary file, so delete that file.
-    case $0 in */tmp.??????????) rm -f "$0" ;; esac
     read_arguments "$@"
     cd /
     as_root true || fail "Run this command as root, or as a user with sudo access."
@@ -159,12 +110,12 @@ main() {
         report_enrolled
         return
     fi
-    [ -d /run/systemd/system ] || fail "The installer requires systemd, which is not running. Run the agent in a container instead."
-    choose_package
+    detect_platform
+    choose_package ''
     temp_dir=$(mktemp -d)
     trap 'as_root rm -rf "$temp_dir"' EXIT
     trap 'exit 1' HUP INT TERM
-    download
+    download "$temp_dir"
     was_installed=
     [ ! -x /usr/bin/hyperverge-agent ] || was_installed=yes
     for file in "$CONFIG" "$PROXY_FILE"; do

@@ -1,17 +1,18 @@
-//! Generates the install script, and the shell command that downloads, verifies and runs it.
+//! Generates the install and upgrade scripts, and the commands that download, verify and run them.
 
-use super::SCRIPT_PATH;
+use super::BOOTSTRAP_PATH;
 use super::packages::Package;
+use super::scripts::{BOOTSTRAP, Script};
+use super::signing::ScriptKey;
 use crate::Api;
 use sha2::{Digest, Sha256};
 use url::{Host, Url};
 
-const SCRIPT_TEMPLATE: &str = include_str!("agent.sh");
-
-/// The information that a new host needs to install the agent from this control plane.
+/// The information that a host needs to install or upgrade the agent from this control plane.
 #[derive(Debug)]
 pub(crate) struct Installer {
     url: String,
+    key_id: String,
     package_dir: String,
     packages: Vec<Package>,
 }
@@ -23,36 +24,49 @@ impl Installer {
         let packages = api.agent_packages.list(&package_dir).await;
         Self {
             url: settings.server.public_url.trim_end_matches('/').to_owned(),
+            key_id: ScriptKey::current(&api.shared.keys).id(),
             package_dir,
             packages,
         }
     }
 
-    pub(super) fn script(&self) -> String {
+    pub(super) fn render(&self, script: Script) -> String {
         let checksums =
             self.packages.iter().map(|package| format!("{}  {}", package.sha256, package.name));
         let checksums = checksums.collect::<Vec<_>>().join("\n");
         let assignments =
             format!("\nurl={}\npackages={}\n", shell_quote(&self.url), shell_quote(&checksums));
-        SCRIPT_TEMPLATE.replacen("\nurl=''\npackages=''\n", &assignments, 1)
+        script.template().replacen("\nurl=''\npackages=''\n", &assignments, 1)
     }
 
     /// Returns the install command, or `None` if there are no packages.
     ///
     /// The token is passed with the `echo` builtin, which keeps it out of process lists and sudo
-    /// logs. The command avoids `: ` and ` #`, which have special meanings in cloud-init YAML.
+    /// logs.
     pub(crate) fn install_command(&self, token: &str) -> Option<String> {
-        let url = shell_quote(&format!("{}{SCRIPT_PATH}", self.url));
-        let checksum = hex::encode(Sha256::digest(self.script()));
+        self.command(Script::Install, &format!("echo {token} | sh"))
+    }
+
+    /// Returns the command that upgrades an enrolled host, or `None` if there are no packages. The
+    /// command contains no secrets.
+    pub(crate) fn upgrade_command(&self) -> Option<String> {
+        self.command(Script::Upgrade, "sh")
+    }
+
+    /// Commands avoid `: ` and ` #`, which have special meanings in cloud-init YAML.
+    fn command(&self, script: Script, shell: &str) -> Option<String> {
+        let bootstrap_url = shell_quote(&format!("{}{BOOTSTRAP_PATH}", self.url));
+        let checksum = hex::encode(Sha256::digest(BOOTSTRAP));
+        let arguments = format!("{} {} {}", shell_quote(&self.url), self.key_id, script.name());
         let command = format!(
-            "f=$(mktemp) && curl -fsSgo \"$f\" {url} && echo \"{checksum}  $f\" | sha256sum -c >/dev/null \
-             && echo {token} | sh \"$f\""
+            "f=$(mktemp) && curl -fsSgo \"$f\" {bootstrap_url} \
+             && echo \"{checksum}  $f\" | sha256sum -c >/dev/null && {shell} \"$f\" {arguments}"
         );
         (!self.packages.is_empty()).then_some(command)
     }
 
     pub(crate) fn warning(&self) -> Option<String> {
-        let Self { url, package_dir, packages } = self;
+        let Self { url, package_dir, packages, .. } = self;
         if packages.is_empty() {
             return Some(format!(
                 "The install command is unavailable because the control plane has no agent \

@@ -26,8 +26,7 @@ pub(crate) struct PackageCache {
 }
 
 impl PackageCache {
-    /// Lists the packages in `dir`, most recently modified first. A missing directory is treated as
-    /// empty.
+    /// Lists the packages in `dir`, sorted by name. A missing directory is treated as empty.
     pub(super) async fn list(&self, dir: &str) -> Vec<Package> {
         let mut cached_packages = self.packages.clone().lock_owned().await;
         let dir = PathBuf::from(dir);
@@ -50,7 +49,7 @@ fn scan_directory(dir: &Path, cached_packages: &[Package]) -> Vec<Package> {
                 .ok()
         });
     let mut packages: Vec<Package> = loaded_packages.collect();
-    packages.sort_by(|a, b| (b.modified_at, &b.name).cmp(&(a.modified_at, &a.name)));
+    packages.sort_by(|a, b| a.name.cmp(&b.name));
     packages
 }
 

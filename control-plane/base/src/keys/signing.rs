@@ -1,7 +1,7 @@
 //! Selects the right signing key for each purpose, including during a rotation.
 
 use super::ring::Key;
-use super::{Fingerprints, KeyKind, Keys};
+use super::{Fingerprints, KeyKind, Keys, Seed};
 use ed25519_dalek::{SigningKey, VerifyingKey};
 
 const MISSING_KEY_MESSAGE: &str =
@@ -22,6 +22,17 @@ impl Keys {
     /// key, which all agents trust.
     pub fn link_key(&self) -> SigningKey {
         self.rings()[KeyKind::Link].oldest().signing_key().expect(MISSING_KEY_MESSAGE)
+    }
+
+    /// Returns the seed of the current link key, for deriving a key that is rotated with it.
+    pub fn current_link_seed(&self) -> Seed {
+        self.rings()[KeyKind::Link].current().seed.expect(MISSING_KEY_MESSAGE)
+    }
+
+    /// Returns the seeds of all link keys. This includes a staged key, because another replica may
+    /// already have made it current.
+    pub fn link_seeds(&self) -> Vec<Seed> {
+        self.rings()[KeyKind::Link].keys.iter().filter_map(|key| key.seed).collect()
     }
 
     /// Returns the old and current public keys of the given kind, oldest first.

@@ -1,0 +1,88 @@
+# shellcheck shell=sh disable=SC2034
+# Selects, downloads and installs agent packages. Shared by the install and upgrade scripts.
+
+# When it serves a script, the control plane fills in its URL, and each package's checksum and name.
+url=''
+packages=''
+# Prefer the URL from the command, which this host has just reached.
+url=${BOOTSTRAP_URL:-$url}
+
+CONFIG=/etc/hyperverge/agent.toml
+PROXY_FILE=/etc/hyperverge/agent.env
+AGENT_COMMAND_SECONDS=120
+STALLED_DOWNLOAD_SECONDS=60
+PATH=$PATH:/usr/sbin:/sbin
+
+has_command() { command -v "$1" >/dev/null 2>&1; }
+fail() { printf '%s\n' "$*" >&2; exit 1; }
+as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
+
+# is_older VERSION OTHER_VERSION
+is_older() { [ "$(printf '%s\n' "$1" "$2" | sort -V | head -n 1)" != "$2" ]; }
+
+# Runs an agent command with the same user and proxy settings as the service.
+agent() {
+    # shellcheck disable=SC2016
+    as_root runuser -u hyperverge-agent -- timeout --foreground --signal KILL $AGENT_COMMAND_SECONDS \
+        env -i sh -c 'set -a; [ ! -r "$0" ] || . "$0"; exec /usr/bin/hyperverge-agent "$@"' "$PROXY_FILE" "$@"
+}
+
+detect_platform() {
+    [ -d /run/systemd/system ] || fail "The installer requires systemd, which is not running. Run the agent in a container instead."
+    if [ -e /etc/debian_version ] && has_command apt-get; then
+        kind=deb architecture=$(dpkg --print-architecture) suffix=_$architecture.deb
+    elif has_command rpm; then
+        kind=rpm architecture=$(uname -m) suffix=.$architecture.rpm
+    else
+        fail "The installer requires apt or rpm, but found neither. Run the agent in a container instead."
+    fi
+}
+
+# choose_package VERSION: selects this host's package of that version, or the latest if VERSION is empty.
+choose_package() {
+    version_pattern=$(printf '%s' "$1" | sed 's/\./\\./g')
+    entry=$(printf '%s\n' "$packages" | grep "$suffix\$" |
+        grep "  hyperverge-agent[_-]${1:+$version_pattern\\(-\\|$suffix\\)}" | sort -V -k 2 | tail -n 1)
+    [ -n "$entry" ] ||
+        fail "The control plane has no $kind agent package${1:+ of version $1} for $architecture, so nothing was installed. Build one with \`make $kind\` for that architecture, copy it from target/packages to the control plane's server.agent_packages directory, then run this command again."
+    name=${entry##* }
+}
+
+# download DIRECTORY: sets `package_file` to the chosen package, once it is verified and suits this host.
+download() {
+    package_file=$1/$name
+    curl --fail --silent --show-error --globoff --retry 3 --speed-time $STALLED_DOWNLOAD_SECONDS \
+        --output "$package_file" "$url/install/$name" ||
+        fail "Could not download $url/install/$name. Nothing was installed."
+    (cd "$1" && printf '%s\n' "$entry" | sha256sum -c >/dev/null 2>&1) ||
+        fail "Checksum mismatch for $name: the download is corrupt or has been modified. Nothing was installed."
+    check_glibc
+}
+
+required_glibc() {
+    case $kind in
+        deb) dpkg-deb --field "$package_file" Depends | sed -n 's/.*libc6[:a-z0-9]* (>= \([0-9.]*\).*/\1/p' ;;
+        rpm) rpm --query --nosignature --requires --package "$package_file" | sed -n 's/.*(GLIBC_\([0-9.]*\)).*/\1/p' ;;
+    esac | sort -V | tail -n 1
+}
+
+check_glibc() {
+    required=$(required_glibc)
+    available=$(getconf GNU_LIBC_VERSION 2>/dev/null) || return 0
+    if is_older "${available#glibc }" "$required"; then
+        fail "$name requires glibc $required or newer, but this host has $available, so nothing was installed. Use a newer distribution, or run the agent in a container. Alternatively, run \`make $kind\` on this distribution, and replace the package in the control plane's server.agent_packages directory."
+    fi
+}
+
+# Waits for the dpkg lock, which other processes often hold just after the first boot.
+apt() {
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get --yes -o Dpkg::Use-Pty=0 \
+        -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@"
+}
+
+install_package() {
+    case $kind in
+        deb) apt install --no-remove "$package_file" ;;
+        rpm) as_root rpm --upgrade --replacepkgs --nosignature "$package_file" ;;
+    esac
+}
