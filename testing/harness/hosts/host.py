@@ -9,8 +9,10 @@ from pathlib import Path
 from harness.clock import HarnessError, wait_for
 
 REPO_ROOT = Path(__file__).resolve().parents[3]
-IMAGE = "localhost/hyperverge-manual"
-ROOTFS_DIR = REPO_ROOT / "target/manual"
+# Increase this when BASE_PACKAGES changes, so that cached images are rebuilt.
+IMAGE_VERSION = 2
+IMAGE = f"localhost/hyperverge-manual:{IMAGE_VERSION}"
+ROOTFS_DIR = REPO_ROOT / f"target/manual-{IMAGE_VERSION}"
 PACKAGES_DIR = REPO_ROOT / "target/packages"
 # The packages that a Debian cloud image includes, plus rpm.
 BASE_PACKAGES = [
@@ -21,6 +23,7 @@ BASE_PACKAGES = [
     "python3",
     "ca-certificates",
     "curl",
+    "openssh-server",
     "sudo",
     "rpm",
 ]
@@ -99,6 +102,16 @@ class Host:
             )
         return output
 
+    def copy_in(self, source: Path, destination: str) -> None:
+        run("podman", "cp", source, f"{self.name}:{destination}")
+
+    def add_operator(self) -> None:
+        """Creates the user `operator`, who can use sudo."""
+        self.shell(
+            "useradd operator --create-home --gid users\n"
+            "echo 'operator ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/operator"
+        )
+
     def installed_files(self) -> str:
         """Lists the HyperVerge files on the host."""
         return self.shell(
@@ -119,6 +132,7 @@ def new_host(name: str) -> Iterator[Host]:
         "--workdir",
         "/hyperverge",
     ]
+    PACKAGES_DIR.mkdir(parents=True, exist_ok=True)
     volume = f"{PACKAGES_DIR}:/hyperverge/target/packages:ro"
     run(
         "podman",
@@ -143,10 +157,10 @@ def new_host(name: str) -> Iterator[Host]:
         )
         yield host
     finally:
-        run("podman", "rm", "--force", "--time", "1", f"hyperverge-{name}")
+        run("podman", "rm", "--force", "--time", "0", f"hyperverge-{name}")
 
 
 def require(description: str, condition: object, details: object = "") -> None:
     if not condition:
         raise HarnessError(f"expectation failed: {description}\n{details}")
-    print(f"manual: {description}", flush=True)
+    print(f"ok: {description}", flush=True)

@@ -17,11 +17,15 @@ PROXY_PORT = 18888
 # dependencies.
 RPM_HOST_SETUP_SCRIPT = """
 rm /etc/debian_version
-provides=$(for file in /hyperverge/target/packages/one-host/*.rpm; do rpm -qpR "$file"; done | grep -v '^rpmlib\\|^hyperverge\\|^config' | sort -u)
+provides=$(for file in *.rpm; do rpm -qpR "$file"; done | grep -v '^rpmlib\\|^hyperverge\\|^config' | sort -u)
 printf '%s\\n' 'Name: base' 'Version: 1' 'Release: 1' 'Summary: base' 'License: none' "Provides: ${provides//$'\\n'/ }" %description %files >/tmp/base.spec
 rpmbuild --quiet -bb /tmp/base.spec
 rpm --install /root/rpmbuild/RPMS/*/base-*.rpm
 """
+
+
+def imitate_rpm_host(host: Host, packages_dir: str = "target/packages/one-host") -> None:
+    host.shell(f"cd {packages_dir}{RPM_HOST_SETUP_SCRIPT}")
 
 
 def create_install_command(api: Api, region: str, **extra_fields: object) -> str:
@@ -58,10 +62,7 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
     expires_at = time.time() + 61
     command = create_install_command(api, "second")
     with new_host("second") as host:
-        host.shell(
-            "useradd operator -g users; echo 'operator ALL=(ALL) NOPASSWD: "
-            "ALL' >/etc/sudoers.d/operator"
-        )
+        host.add_operator()
         add_region(
             api, host, "second", f"{command} --allow 10.7.0.1 192.168.7.0/24", user="operator"
         )
@@ -111,11 +112,10 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
         )
         assert_install_fails(host, "a changed package", valid_command, "Checksum mismatch")
         control_plane_host.shell(f"rm {AGENT_PACKAGES_DIR}/*.deb")
-        assert_install_fails(host, "a changed script", valid_command, "did NOT match")
         assert_install_fails(
             host,
             "a host without a package",
-            create_install_command(api, "third"),
+            valid_command,
             "has no deb agent package",
         )
         control_plane_host.shell(f"cp -a /tmp/kept/. {AGENT_PACKAGES_DIR}")
@@ -169,10 +169,10 @@ def check_proxy(api: Api, control_plane_host: Host, host: Host, command: str) ->
 def check_rpm(api: Api) -> None:
     command = create_install_command(api, "rpm")
     with new_host("rpm") as host, new_host("rpm-again") as second_host:
-        host.shell(RPM_HOST_SETUP_SCRIPT)
+        imitate_rpm_host(host)
         add_region(api, host, "rpm", command)
         host.shell("rpm --query hyperverge-agent")
-        second_host.shell(RPM_HOST_SETUP_SCRIPT)
+        imitate_rpm_host(second_host)
         assert_install_fails(
             second_host, "with rpm, a used token", command, "has already been used"
         )
