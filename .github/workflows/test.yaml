@@ -50,6 +50,19 @@ jobs:
             target/debug/deps/*.d
       - run: ${{ matrix.command }}
 
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 90
+    env:
+      RUSTUP_TOOLCHAIN: "1.95"
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      - run: make test
+      - run: make run ARGS=--script
+
   cli:
     strategy:
       fail-fast: false

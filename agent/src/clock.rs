@@ -4,9 +4,10 @@
 //! because the boot clock runs during suspend and is never adjusted. Durations use the monotonic
 //! clock. The wall clock is never used to timestamp results.
 
+use hyperverge_platform::os;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use rustix::time::{ClockId, clock_gettime};
+use rustix::time::clock_gettime;
 use std::time::{Duration, Instant};
 
 /// Reads the monotonic clock. Use this for durations, never for timestamps.
@@ -32,7 +33,7 @@ pub fn wall() -> Duration {
 
 /// Returns the microseconds since boot, including time spent suspended.
 pub fn boot_us() -> i64 {
-    let time = clock_gettime(ClockId::Boottime);
+    let time = clock_gettime(os::BOOT_CLOCK);
     time.tv_sec.saturating_mul(1_000_000).saturating_add(time.tv_nsec / 1_000)
 }
 
@@ -66,7 +67,7 @@ impl ClockReading {
 /// The fallback is safe: a restarted agent just has to resynchronise its clock with the control
 /// plane.
 pub fn kernel_boot_id() -> [u8; 16] {
-    let text = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+    let text = os::boot_id().unwrap_or_default();
     match uuid::Uuid::parse_str(text.trim()) {
         Ok(id) => id.into_bytes(),
         Err(_) => random_id(),

@@ -163,10 +163,10 @@ enum Command {
     /// Replay a monitor's history to see which alerts different settings would have sent.
     Backtest(backtest::Options),
     /// Run a local demo with a control plane, three agents and a sample service that you can break.
-    #[cfg(target_os = "linux")]
+    #[cfg(unix)]
     Demo(crate::demo::Options),
     /// Run a control plane and a local agent, as the `hyperverge` container image does.
-    #[cfg(target_os = "linux")]
+    #[cfg(unix)]
     OneHost(crate::one_host::Options),
     /// Generate shell completions.
     #[command(alias = "completions")]
@@ -222,9 +222,9 @@ impl Command {
     fn run(self) -> LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
         Box::pin(async move {
             match self {
-                #[cfg(target_os = "linux")]
+                #[cfg(unix)]
                 Self::Demo(options) => crate::demo::run(options).await,
-                #[cfg(target_os = "linux")]
+                #[cfg(unix)]
                 Self::OneHost(options) => crate::one_host::run(options).await,
                 Self::Login(options) => login::run(options).await,
                 Self::Logout => login::logout().await,
@@ -247,7 +247,7 @@ impl Command {
                 Self::ReportSchedules(command) => command.run().await,
                 Self::Corrections(command) => command.run().await,
                 Self::Backtest(options) => backtest::run(options).await,
-                Self::Agents(command) => command.run().await,
+                Self::Agents(command) => return command.run().await,
                 Self::Regions(command) => command.run().await,
                 Self::Channels(command) => return command.run().await,
                 Self::Routes(command) => command.run().await,
@@ -295,7 +295,7 @@ mod tests {
         Arguments::definition().debug_assert();
     }
 
-    #[cfg(target_os = "linux")]
+    #[cfg(unix)]
     #[test]
     fn demo_auto_flag_is_alias_for_script() {
         assert!(Arguments::try_parse_from(["hyperverge", "demo", "--auto"]).is_ok());

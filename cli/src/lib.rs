@@ -3,7 +3,7 @@
 //! Start with [`command`], which defines and dispatches the subcommands. [`client`] calls the REST
 //! API, and [`fleet`] runs a control plane and agents on one machine. [`demo`] and the end-to-end
 //! tests are built on those two modules. Modules that start a control plane or an agent are
-//! Linux-only, and the rest also builds for macOS and Windows.
+//! Unix-only, and the rest also builds for Windows.
 //!
 //! To add `hyperverge <noun> <verb>`, add a variant in [`command`], and a module named after the
 //! noun in `commands`. The `resource` module implements the verbs that all nouns share, and
@@ -18,14 +18,14 @@ pub mod clock;
 pub mod code;
 pub mod command;
 mod commands;
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 pub mod demo;
 pub mod discover;
 mod editor;
 mod environment;
 mod explained;
 mod fields;
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 pub mod fleet;
 pub mod gate;
 pub mod import;
@@ -35,7 +35,7 @@ mod malformed;
 #[cfg(test)]
 mod monitor_fields;
 mod monitors;
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 pub mod one_host;
 mod paths;
 pub mod print;

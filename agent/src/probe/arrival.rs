@@ -11,38 +11,19 @@
 //! The kernel may coalesce unread packets and keep only the later timestamp. This shifts some
 //! transfer time into the preceding phase, but never by more than the read delay.
 
+use super::os::{TIMESTAMP_CMSG_BYTES, software_timestamp};
 use crate::clock;
-use nix::sys::socket::sockopt::Timestamping;
-use nix::sys::socket::{
-    ControlMessageOwned, MsgFlags, SetSockOpt, SockaddrStorage, TimestampingFlag, Timestamps,
-    cmsg_space, recvmsg,
-};
+use nix::sys::socket::{MsgFlags, SockaddrStorage, recvmsg};
 use std::io::{self, IoSliceMut};
-use std::net::{SocketAddr, SocketAddrV4, SocketAddrV6, UdpSocket};
-use std::os::fd::{AsFd, AsRawFd};
-use std::sync::OnceLock;
+use std::net::{SocketAddr, SocketAddrV4, SocketAddrV6};
+use std::os::fd::AsRawFd;
 use std::time::{Duration, Instant};
+
+pub use super::os::enable_timestamps;
 
 /// If the wall and monotonic clocks diverge by more than this, the wall clock was stepped. Gradual
 /// adjustments affect both clocks equally.
 const CLOCK_STEP_THRESHOLD: Duration = Duration::from_millis(1);
-
-/// Enables receive timestamps on `socket`, if the kernel allows it. Call this before connecting.
-pub fn enable_timestamps(socket: &impl AsFd) {
-    /// A socket that stays open to keep timestamping enabled. The kernel patches its own code when
-    /// the first user enables timestamps and the last disables them, which would otherwise happen
-    /// on every check.
-    static PERSISTENT_SOCKET: OnceLock<Option<UdpSocket>> = OnceLock::new();
-    PERSISTENT_SOCKET.get_or_init(|| {
-        let persistent_socket = UdpSocket::bind(("127.0.0.1", 0)).ok()?;
-        Timestamping.set(&persistent_socket, &timestamp_flags()).ok().map(|()| persistent_socket)
-    });
-    let _result = Timestamping.set(socket, &timestamp_flags());
-}
-
-fn timestamp_flags() -> TimestampingFlag {
-    TimestampingFlag::SOF_TIMESTAMPING_RX_SOFTWARE | TimestampingFlag::SOF_TIMESTAMPING_SOFTWARE
-}
 
 /// Simultaneous readings of the monotonic and wall clocks.
 #[derive(Debug, Clone, Copy)]
@@ -101,7 +82,7 @@ pub struct Arrival {
 /// A suitably aligned buffer for one timestamp control message.
 #[derive(Debug)]
 #[repr(align(8))]
-struct CmsgBuffer([u8; cmsg_space::<Timestamps>()]);
+struct CmsgBuffer([u8; TIMESTAMP_CMSG_BYTES]);
 
 /// Reads from a socket and reports kernel receive timestamps.
 #[derive(Debug)]
@@ -143,12 +124,6 @@ impl Default for TimestampedReader {
     fn default() -> Self {
         Self::new()
     }
-}
-
-fn software_timestamp(message: ControlMessageOwned) -> Option<Duration> {
-    let ControlMessageOwned::ScmTimestampsns(stamps) = message else { return None };
-    let seconds = u64::try_from(stamps.system.tv_sec()).ok().filter(|seconds| *seconds > 0)?;
-    Some(Duration::new(seconds, u32::try_from(stamps.system.tv_nsec()).ok()?))
 }
 
 fn socket_address(address: &SockaddrStorage) -> Option<SocketAddr> {

@@ -5,9 +5,9 @@
 use super::arrival::enable_timestamps;
 use super::deadline::{Deadline, Phase};
 use super::failure::Failure;
-use super::handshake;
 use super::limits::MAX_CONNECT_ADDRESSES;
 use super::order::interleave_families;
+use super::os;
 use super::race::{AddressRace, AttemptError};
 use super::wire::TimedTcpStream;
 use crate::clock;
@@ -124,8 +124,8 @@ async fn connect_to(address: SocketAddr) -> Result<UncheckedConnection, Failure>
     if is_self_connected(&stream, address) {
         return Err(to_failure(Errno::CONNREFUSED.into()));
     }
-    let handshake_time = handshake::round_trip_time(&stream)
-        .map_or(elapsed, |handshake_time| handshake_time.min(elapsed));
+    let handshake_time =
+        os::round_trip_time(&stream).map_or(elapsed, |handshake_time| handshake_time.min(elapsed));
     Ok(UncheckedConnection { stream, address, started_at: start, handshake_time })
 }
 
@@ -243,6 +243,7 @@ pub(super) fn most_significant_failure(
 mod tests {
     use super::*;
 
+    #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn socket_connected_to_itself_is_detected() {
         let socket = TcpSocket::new_v4().expect("a socket");
@@ -264,6 +265,7 @@ mod tests {
         assert!(!is_self_connected(&stream, listen_addr));
     }
 
+    #[cfg(target_os = "linux")]
     #[test]
     fn connect_error_distinguishes_router_block_from_local_firewall() {
         let routable_addr: SocketAddr = ([127, 0, 0, 1], 80).into();

@@ -7,19 +7,18 @@
 use super::ProbeContext;
 use super::connect::classify_connect_error;
 use super::dial::elapsed_since;
-use super::icmp::socket::RecvBuffer;
 use super::limits::HOP_PROBE_INTERVAL;
+use super::os::{RecvBuffer, open_trace_socket};
 use crate::clock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use hyperverge_agent_core::trace::{self, Reply};
 use hyperverge_protocol::limits::{MAX_TRACE_HOPS, TRACEROUTE_TIMEOUT};
 use hyperverge_protocol::wire::{TraceAnswer, TraceEnd};
-use nix::sys::socket::{setsockopt, sockopt};
-use socket2::{Domain, Socket, Type};
+use socket2::Socket;
 use std::io;
 use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
@@ -39,8 +38,10 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
         context.check_rate_limit(&target.ip().to_string()).map_err(|failure| failure.message)?;
     }
 
-    let replies =
-        probe_hops(target).await.map_err(|error| classify_connect_error(target, &error).message)?;
+    let replies = probe_hops(target).await.map_err(|error| match error.kind() {
+        io::ErrorKind::Unsupported => error.to_string(),
+        _ => classify_connect_error(target, &error).message,
+    })?;
     Ok(trace::build_result(&replies, &context.0.egress))
 }
 
@@ -73,19 +74,7 @@ async fn probe_hops(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
 
 #[expect(deprecated, reason = "a Socket keeps its one descriptor, as the unsafe successor asks")]
 fn send_probe(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket>> {
-    let socket = Socket::new(Domain::for_address(target), Type::STREAM.nonblocking(), None)?;
-    if target.is_ipv4() {
-        socket.set_ttl_v4(time_to_live.into())?;
-        setsockopt(&socket, sockopt::Ipv4RecvErr, &true)?;
-    } else {
-        socket.set_unicast_hops_v6(time_to_live.into())?;
-        setsockopt(&socket, sockopt::Ipv6RecvErr, &true)?;
-    }
-
-    // Send a reset instead of the handshake's final ACK, so that the server application never sees
-    // a connection. MySQL blocks a host after too many connections that don't log in.
-    socket.set_tcp_quickack(false)?;
-    socket.set_linger(Some(Duration::ZERO))?;
+    let socket = open_trace_socket(target, time_to_live)?;
     match socket.connect(&target.into()) {
         Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => Err(error),
         _ => AsyncFd::new(socket),

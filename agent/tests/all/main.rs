@@ -3,6 +3,8 @@
 //! They are built as a single test binary, because each additional binary must be relinked after
 //! every change.
 
+#![cfg_attr(not(target_os = "linux"), expect(unused, reason = "some tests require Linux"))]
+
 mod link;
 mod probe;
 mod shipped_configuration;

@@ -147,6 +147,7 @@ mod tests {
         let process = spawn_shell("exec tail -f /dev/null", dir.path());
         let id = process.id().expect("runs");
         process.kill().await.expect("killed");
-        assert!(!Path::new(&format!("/proc/{id}")).exists(), "gone and waited for");
+        let pid = Pid::from_raw(id.cast_signed()).expect("a process ID");
+        assert!(rustix::process::test_kill_process(pid).is_err(), "gone and waited for");
     }
 }

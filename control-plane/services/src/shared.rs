@@ -56,7 +56,7 @@ impl Shared {
         let status_pages = PageCache::default();
         Self {
             instance_id,
-            executable: PathBuf::from("/proc/self/exe"),
+            executable: hyperverge_platform::os::current_executable(),
             store,
             keys,
             metrics,

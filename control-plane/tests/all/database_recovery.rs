@@ -5,6 +5,7 @@ use hyperverge_control_plane::server;
 use hyperverge_control_store::{Store, params};
 use std::time::Duration;
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn sqlite_does_not_create_temporary_files() {
     let dir = tempfile::tempdir().unwrap();

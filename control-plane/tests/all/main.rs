@@ -4,6 +4,7 @@
 //! The tests share one executable, because each additional executable has to be relinked after
 //! every change.
 
+#![cfg_attr(not(target_os = "linux"), expect(unused, reason = "some tests require Linux"))]
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod console;

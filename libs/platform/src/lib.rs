@@ -2,9 +2,12 @@
 //!
 //! A platform may inject variables ([`environment`]), override settings ([`config_file`]), mount
 //! most of the file system read-only ([`directories`]), and allow few open files (`open_files`).
+//! `os` contains the calls that differ between Linux and macOS.
 
 pub mod config_file;
 pub mod directories;
 pub mod environment;
 #[cfg(unix)]
 pub mod open_files;
+#[cfg(unix)]
+pub mod os;

@@ -7,7 +7,7 @@
 //! The `processing` phase is the mean round-trip time, so `latency` covers the DNS lookup and one
 //! round trip, as an ordinary client would experience.
 //!
-//! `packet.rs` and `fault.rs` encode and decode messages, `socket.rs` opens sockets, and
+//! `packet.rs` and `fault.rs` encode and decode messages, `../os/` opens sockets, and
 //! `timestamps.rs` reads kernel timestamps. `shared.rs` contains the socket shared by all checks,
 //! and `round.rs` tracks the requests of one check.
 
@@ -23,6 +23,7 @@ use super::dial::add_duration;
 use super::failure::Failure;
 use super::limits::{MAX_CONNECT_ADDRESSES, PING_FALLBACK_DELAY};
 use super::order::interleave_families;
+use super::os::open_ping_socket;
 use super::route::Route;
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use crate::clock;
@@ -336,7 +337,7 @@ pub enum PingPermission {
 pub fn check_ping_permission() -> Result<PingPermission, Failure> {
     let try_open_socket = |version| {
         let config = SocketConfig { version, ttl: None, dont_fragment: false };
-        socket::open(config, 0).map(|(_, is_raw)| {
+        open_ping_socket(config, 0).map(|(_, is_raw)| {
             if is_raw { PingPermission::RawSockets } else { PingPermission::PingSockets }
         })
     };
@@ -346,6 +347,9 @@ pub fn check_ping_permission() -> Result<PingPermission, Failure> {
 }
 
 fn socket_failure(error: &io::Error) -> Failure {
+    if error.kind() == ErrorKind::Unsupported {
+        return Failure::unsupported(Reason::UnsupportedSpec, error.to_string());
+    }
     if error.kind() == ErrorKind::PermissionDenied {
         let message = "the agent lacks permission to send pings; add its group to \
              net.ipv4.ping_group_range or grant it CAP_NET_RAW";

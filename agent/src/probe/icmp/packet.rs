@@ -11,10 +11,10 @@ use super::fault::IcmpError;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Size of the ICMP header: type, code, checksum, identifier and sequence number.
-pub(super) const HEADER_BYTES: usize = 8;
+pub(crate) const HEADER_BYTES: usize = 8;
 const TOKEN_BYTES: usize = 16;
 /// Maximum size of a request, chosen to fit in an Ethernet frame.
-pub(super) const MAX_REQUEST_BYTES: usize = HEADER_BYTES + 1_472;
+pub(crate) const MAX_REQUEST_BYTES: usize = HEADER_BYTES + 1_472;
 
 /// ICMP or ICMPv6.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +30,7 @@ impl Version {
     }
 
     /// Returns the ICMP type numbers for echo request and echo reply.
-    pub(super) fn echo_types(self) -> (u8, u8) {
+    pub(crate) fn echo_types(self) -> (u8, u8) {
         match self {
             Self::V4 => (8, 0),
             Self::V6 => (128, 129),

@@ -8,10 +8,11 @@
 use super::fault::IcmpError;
 use super::packet::{self, MAX_REQUEST_BYTES, Message, QuotedRequest, Token, Version};
 use super::round::{PingResponse, ResponseCollector};
-use super::socket::{self, Datagram, RecvBuffer, SocketConfig};
+use super::socket::{Datagram, SocketConfig};
 use super::timestamps::TimestampConverter;
 use crate::clock;
 use crate::probe::limits::{MAX_PING_SEND_ATTEMPTS, MAX_PING_SOCKETS, PING_READ_BATCH_SIZE};
+use crate::probe::os::{RecvBuffer, is_transient, open_ping_socket};
 use nix::errno::Errno;
 use socket2::{SockAddr, Socket};
 use std::collections::BTreeMap;
@@ -102,7 +103,7 @@ impl PingSocket {
     fn open(config: SocketConfig) -> io::Result<Self> {
         let [id_high, id_low, nonce @ .., _, _, _, _, _, _] = clock::random_id();
         let id = u16::from_be_bytes([id_high, id_low]);
-        let (socket, is_raw) = socket::open(config, id)?;
+        let (socket, is_raw) = open_ping_socket(config, id)?;
         Ok(Self {
             socket: register(socket)?,
             version: config.version,
@@ -288,28 +289,6 @@ impl PingSocket {
     }
 }
 
-/// Returns `true` if reading can continue after `errno`.
-///
-/// Each ICMP error makes one call fail, in addition to being placed in the error queue.
-fn is_transient(errno: Errno) -> bool {
-    matches!(
-        errno,
-        Errno::EINTR
-            | Errno::ECONNREFUSED
-            | Errno::EHOSTUNREACH
-            | Errno::ENETUNREACH
-            | Errno::EHOSTDOWN
-            | Errno::ENONET
-            | Errno::ENOPROTOOPT
-            | Errno::EOPNOTSUPP
-            | Errno::EMSGSIZE
-            | Errno::EPROTO
-            | Errno::EACCES
-            // Caused by an ICMP redirect, in which a router suggests a better route.
-            | Errno::EREMOTEIO
-    )
-}
-
 /// Registers the socket with the runtime for read and error events. Write events are excluded
 /// because they would wake the task after every request.
 #[expect(deprecated, reason = "a Socket keeps its one descriptor, as the unsafe successor asks")]
@@ -420,16 +399,6 @@ mod tests {
                 Some(received_at),
             );
             assert_eq!(collector.pending_count(), expected_pending);
-        }
-    }
-
-    #[test]
-    fn network_errors_are_transient_but_socket_errors_are_fatal() {
-        for errno in [Errno::EINTR, Errno::ECONNREFUSED, Errno::EMSGSIZE, Errno::EREMOTEIO] {
-            assert!(is_transient(errno), "{errno}");
-        }
-        for errno in [Errno::EBADF, Errno::ENOMEM, Errno::EINVAL, Errno::ENOTCONN] {
-            assert!(!is_transient(errno), "{errno}");
         }
     }
 }

@@ -37,6 +37,7 @@ fn full_pipe() -> (PipeReader, PipeWriter) {
     (reader, writer)
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread")]
 async fn full_log_disk_does_not_crash_agent() {
     let dev_full = std::fs::File::options().write(true).open("/dev/full").expect("there");

@@ -87,6 +87,7 @@ async fn valid_response_succeeds_over_udp_and_tcp() {
     }
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn server_hostname_is_resolved_and_checked_against_policy() {
     let listener = DeniedListener::bind(DENIED_IP);

@@ -66,6 +66,7 @@ async fn closed_port_reports_connect_refused() {
     assert!(observation.phases.connect.is_some() && observation.phases.processing.is_none());
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn full_accept_queue_reports_connect_timeout() {
     let socket = TcpSocket::new_v4().expect("a socket");

@@ -9,6 +9,7 @@ mod dns;
 mod dns_secure;
 mod dns_system;
 mod domain;
+#[cfg(target_os = "linux")]
 mod each_address;
 mod evaluation;
 mod flow;
@@ -18,6 +19,7 @@ mod headers;
 mod hostile;
 mod http2;
 mod http3;
+#[cfg(target_os = "linux")]
 mod mysql;
 mod name_server;
 mod names;

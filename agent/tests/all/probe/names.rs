@@ -292,6 +292,7 @@ async fn search_domains_apply_only_to_names_with_few_dots() {
     }
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn cname_targets_are_subject_to_egress_policy() {
     let context = context_with_server(start_name_server().await, ConnectionConfig::udp());

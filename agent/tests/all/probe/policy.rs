@@ -96,6 +96,7 @@ async fn dns_rebinding_is_caught_on_next_check() {
     assert_eq!(connections.load(SeqCst), 1);
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn refused_connection_falls_back_to_next_address() {
     let (server, _) = counting_server().await;

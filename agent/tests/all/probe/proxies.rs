@@ -370,6 +370,7 @@ async fn unresponsive_proxy_fails_check_even_when_failure_is_expected() {
     );
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn egress_policy_applies_to_proxy_and_target() {
     let listener = DeniedListener::bind(DENIED_IP);

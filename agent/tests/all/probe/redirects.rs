@@ -147,6 +147,7 @@ async fn non_utf8_location_is_percent_encoded() {
     assert_failed(&check(&server.url("/"), json!({})).await, Reason::RedirectInvalid);
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn redirect_to_denied_address_is_blocked_by_egress_policy() {
     let listener = DeniedListener::bind(DENIED_IP);

@@ -81,6 +81,7 @@ fn assert_blocked(observation: &Observation, case: &str) {
     assert!(is_blocked && observation.address.is_none(), "{case}: {observation:?}");
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_targets() {
     let listener = DeniedListener::bind(DENIED_IP);
@@ -114,6 +115,7 @@ async fn denied_hosts_are_blocked_as_targets() {
     local_listener.assert_not_contacted();
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn denied_hosts_are_blocked_as_redirect_targets() {
     let listener = DeniedListener::bind(DENIED_IP);
@@ -153,6 +155,7 @@ async fn denied_hosts_are_blocked_as_redirect_targets() {
     listener.assert_not_contacted();
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn denied_hosts_cannot_be_used_as_address_override_or_proxy() {
     let context = test_context();

@@ -57,6 +57,7 @@ async fn address_family_filter_does_not_bypass_egress_policy() {
     assert_outcome(&observation, Outcome::Policy, Some(Reason::PolicyAddress));
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn fixed_addresses_replace_dns_lookup() {
     let server = Server::with_response(ok_response("")).await;

@@ -56,6 +56,7 @@ fn closed_log_pipe_does_not_crash_server() {
     assert_eq!(server.wait_without_reading_log(), Some(0));
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn server_runs_when_log_disk_is_full() {
     let installation = TestInstallation::new();

@@ -3,6 +3,7 @@
 //! Each test starts and stops real processes in its own directory. To add a scenario, create a
 //! module here that uses [`crate::support::program::ServerProcess`].
 
+#[cfg(target_os = "linux")]
 mod allocator;
 mod backup;
 mod commands;

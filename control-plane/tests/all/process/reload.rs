@@ -87,6 +87,7 @@ fn reload_replaces_certificate_only_if_key_matches() {
     assert!(!is_ready(&server, old_identity.cert.der()));
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn sighup_during_startup_is_deferred() {
     let installation = TestInstallation::new();

@@ -13,6 +13,7 @@ mod document;
 mod documentation;
 mod drill;
 mod edits;
+#[cfg(target_os = "linux")]
 mod faults;
 mod fetched_tokens;
 mod four_services;

@@ -8,32 +8,25 @@ use crate::limits::{
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hyperverge_import::upload::{self, File, Format};
 use hyperverge_import::{openapi, postman};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use hyperverge_platform::os::{limit_memory, lower_rlimit};
+use rustix::process::Resource;
 use std::io::{self, BufWriter, Write};
 use std::mem::take;
 
 /// Applies resource limits to the current process, then converts the upload read from stdin.
 pub fn convert_upload() -> io::Result<()> {
-    lower_rlimit(Resource::Data, IMPORT_MEMORY_LIMIT)?;
+    limit_memory(IMPORT_MEMORY_LIMIT)?;
     // The parent normally enforces the timeout. This CPU limit is a fallback in case the parent is
     // killed.
     lower_rlimit(Resource::Cpu, IMPORT_TIMEOUT.as_secs() + 1)?;
     // Disable core dumps, because uploads may contain secrets.
     lower_rlimit(Resource::Core, 0)?;
-    // Make this process the OOM killer's first choice. Errors are ignored because some hosts don't
-    // allow this.
-    std::fs::write("/proc/self/oom_score_adj", "1000").ok();
 
     let request = serde_json::from_reader(io::stdin().lock())?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut out = BufWriter::new(io::stdout().lock());
     serde_json::to_writer(&mut out, &runtime.block_on(convert_request(request)))?;
     out.flush()
-}
-
-fn lower_rlimit(resource: Resource, max: u64) -> io::Result<()> {
-    let limit = Some(getrlimit(resource).current.map_or(max, |current| current.min(max)));
-    Ok(setrlimit(resource, Rlimit { current: limit, maximum: limit })?)
 }
 
 async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, ImportError> {

@@ -170,12 +170,11 @@ async fn authenticate(
 /// Returns the `EHLO` identity: the fully qualified host name if there is one, or else the local IP
 /// address.
 fn ehlo_identity(address: Option<SocketAddr>) -> ClientId {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let name = name.trim();
+    let name = hyperverge_platform::os::host_name();
     let is_fqdn = name.contains('.')
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
     match address.map(|address| address.ip()) {
-        _ if is_fqdn => ClientId::Domain(name.to_owned()),
+        _ if is_fqdn => ClientId::Domain(name),
         Some(IpAddr::V4(ip)) => ClientId::Ipv4(ip),
         Some(IpAddr::V6(ip)) => ClientId::Ipv6(ip),
         None => ClientId::Ipv4(Ipv4Addr::LOCALHOST),

@@ -34,7 +34,7 @@ nix::getsockopt_impl!(
 ///
 /// Returns `None` if the kernel doesn't report the round-trip time, or if the SYN was
 /// retransmitted, in which case the round-trip time differs from the connect time.
-pub(super) fn round_trip_time(socket: &impl AsFd) -> Option<Duration> {
+pub(crate) fn round_trip_time(socket: &impl AsFd) -> Option<Duration> {
     /// Disables further queries after a truncated result. QEMU user mode returns only four bytes,
     /// which makes nix panic.
     static IS_TRUNCATED: AtomicBool = AtomicBool::new(false);

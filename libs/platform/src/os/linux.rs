@@ -1,0 +1,29 @@
+//! The Linux implementation.
+
+use rustix::process::Resource;
+use rustix::time::ClockId;
+use std::io;
+use std::path::PathBuf;
+
+/// A clock that starts at boot, runs during suspend, and is never stepped.
+pub const BOOT_CLOCK: ClockId = ClockId::Boottime;
+
+/// The default of `fs.nr_open`, which applies when the hard limit is unlimited.
+pub(crate) const MAX_OPEN_FILES: u64 = 1 << 20;
+
+/// Returns a UUID that changes at every boot, followed by a newline.
+pub fn boot_id() -> Option<String> {
+    std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()
+}
+
+/// Returns a path that starts this binary, even after an upgrade has replaced its file.
+pub fn current_executable() -> PathBuf {
+    PathBuf::from("/proc/self/exe")
+}
+
+/// Limits this process's heap, and makes the process the OOM killer's first choice.
+pub fn limit_memory(max_bytes: u64) -> io::Result<()> {
+    // Some hosts don't allow changing the score.
+    std::fs::write("/proc/self/oom_score_adj", "1000").ok();
+    super::lower_rlimit(Resource::Data, max_bytes)
+}
