@@ -176,6 +176,13 @@ fn print_token(created_token: &CreatedEnrollmentToken, command_only: bool) -> Re
                 .into_iter()
                 .for_each(print::stderr_line);
         }
+        if is_terminal {
+            let instructions =
+                "To run the agent in a container, build its image with `make images` and run:";
+            ["", instructions, "", &docker_command(created_token), ""]
+                .into_iter()
+                .for_each(print::stderr_line);
+        }
     }
     if (command_only || is_terminal)
         && let Some(note) = note
@@ -183,6 +190,16 @@ fn print_token(created_token: &CreatedEnrollmentToken, command_only: bool) -> Re
         print::stderr_line(note);
     }
     Ok(())
+}
+
+/// Returns a command that enrols and runs an agent. The volume is named after the region, because an
+/// agent ignores the token if its volume is already enrolled.
+fn docker_command(CreatedEnrollmentToken { token, region, .. }: &CreatedEnrollmentToken) -> String {
+    format!(
+        "docker run --detach --name hyperverge-agent-{region} --hostname \"$(uname -n)\" \
+         --restart always --stop-timeout 60 -v hyperverge-agent-{region}:/var/lib/hyperverge-agent \
+         -e HYPERVERGE_ENROLLMENT__TOKEN={token} hyperverge-agent"
+    )
 }
 
 async fn update_region(selector: &ResourceArg, patch: RegionPatch) -> Result<()> {

@@ -51,6 +51,30 @@ pub struct Agent {
     /// re-enrolled, it will stop working when those keys are retired.
     #[serde(default)]
     pub old_keys: bool,
+    /// `online`, `draining`, `offline`, `quarantined` or `revoked`. An agent is offline if it has
+    /// stopped, lost its connection or never connected, even if it is drained.
+    #[serde(default)]
+    pub status: String,
+    /// Whether the agent needs an upgrade, because it is older than the control plane. Always false
+    /// for quarantined and revoked agents, and for ephemeral agents that are offline.
+    #[serde(default)]
+    pub outdated: bool,
+}
+
+/// The agents to drain or resume.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct AgentSelection {
+    #[cfg_attr(feature = "openapi", schema(max_items = 500))]
+    pub ids: Vec<String>,
+}
+
+/// The agents that were drained or resumed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct UpdatedAgents {
+    pub agents: Vec<Agent>,
 }
 
 /// A summary of the agent versions in use.
@@ -61,6 +85,15 @@ pub struct AgentVersions {
     pub control_plane: String,
     /// Agents grouped by version, latest first.
     pub items: Vec<AgentVersion>,
+    /// Reasons not to roll out the latest version. Empty if there are none, or if all agents run the
+    /// same version.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub canary_problems: Option<Vec<String>>,
+    /// A shell command that upgrades the agent on a host. It contains no secret. Null if the control
+    /// plane has no agent packages.
+    #[serde(default)]
+    pub upgrade_command: Option<String>,
 }
 
 /// A group of agents that run the same version and support the same features.
@@ -75,7 +108,8 @@ pub struct AgentVersion {
     pub lacks: Vec<String>,
     /// Monitors in these agents' regions that require a feature the agents do not support.
     pub cannot_run: MonitorSample,
-    /// Monitors whose latest check failed on these agents but passed on others.
+    /// Monitors whose latest check failed on these agents but passed on others. Failures that began
+    /// before an agent's upgrade are excluded.
     pub fails_alone: MonitorSample,
 }
 

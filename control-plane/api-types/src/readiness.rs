@@ -15,7 +15,8 @@ pub struct Readiness {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReadinessItem {
-    /// `https`, `backup`, `channel`, `fallback` or `regions`. More items may be added.
+    /// `https`, `backup`, `channel`, `fallback`, `regions`, `agent_versions` or `enrollment_tokens`.
+    /// More items may be added.
     pub id: String,
     pub title: String,
     pub ready: bool,

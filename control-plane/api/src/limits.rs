@@ -63,6 +63,12 @@ pub const LOCAL_AGENT_TOKEN_TTL: Duration = Duration::from_secs(24 * 3_600);
 pub const MAX_AGENT_PACKAGES: usize = 256;
 /// Maximum number of agents that can enrol with one token.
 pub const MAX_ENROLLMENT_TOKEN_USES: i64 = 1_000_000;
+/// Maximum number of agents that one request can drain or resume.
+pub const MAX_SELECTED_AGENTS: usize = 500;
+/// Number of agents loaded at a time while filtering and sorting.
+pub const AGENT_SCAN_BATCH_SIZE: i64 = 1_000;
+/// Maximum length of an agent's sort key, so that the key and the agent's ID fit in a cursor.
+pub const MAX_AGENT_SORT_KEY_BYTES: usize = 300;
 /// Maximum number of failing region states loaded when comparing agent versions.
 pub const MAX_VERSION_REPORT_FAILURES: i64 = 20_000;
 /// Maximum number of monitors in each list of the agent version comparison.

@@ -28,6 +28,7 @@
 //! | [`probe_metrics`], [`watchdog`] | Check metrics and pipeline health |
 //! | [`secrets`], [`audit`], [`client_address`] | Secrets, audit log, and client IPs behind proxies |
 //! | [`people`] | Roles, callers, 2FA and SSO admission rules |
+//! | [`fleet`] | Agent statuses, and the order of host names and versions |
 //! | [`readiness`] | The production readiness checklist |
 //! | [`rate_limit`] | Per-client API rate limits |
 //! | [`latency`], [`differences`] | Response time baselines and regional differences |
@@ -54,6 +55,7 @@ pub mod evaluation;
 pub mod explain;
 pub mod failure_rate;
 pub mod fallback;
+pub mod fleet;
 pub mod generated;
 pub mod heartbeat;
 pub mod history;

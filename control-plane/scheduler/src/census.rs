@@ -1,11 +1,11 @@
-//! Updates the `/metrics` gauges for agents by state, open incidents by scope, and result lag.
+//! Updates the `/metrics` gauges for agents, open incidents and result lag.
 //!
 //! The values come from the database, so every replica that runs this task reports the same
 //! numbers. Dashboards must aggregate them with `max` rather than `sum`.
 
 use hyperverge_control_services::metrics::labels;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{StoreError, params, states};
+use hyperverge_control_store::{StoreError, agents, params, states};
 use prometheus::IntGaugeVec;
 
 /// Refreshes the gauges from the database.
@@ -21,6 +21,12 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
         .await?;
 
     let mut tx = shared.store.read().await?;
+    let agents = agents::list_all_enrolled(&mut tx).await?;
+    shared
+        .metrics
+        .agents_outdated
+        .set(agents.iter().map(|agent| i64::from(agent.is_outdated())).sum());
+
     let now = tx.now().await?;
     shared
         .metrics

@@ -57,6 +57,7 @@ pub struct Metrics {
     pub enrollments_total: IntCounterVec,
 
     pub agents: IntGaugeVec,
+    pub agents_outdated: IntGauge,
     pub scheduler_jobs_scheduled_total: IntCounter,
     pub planner_duration_seconds: Histogram,
     pub retention_rows_deleted_total: IntCounterVec,
@@ -128,6 +129,7 @@ impl Metrics {
             enrollments_total: c.counter_vec("hyperverge_enrollments_total", "Enrolment requests, by result.", [("result", labels::enum_values::<labels::Enrolment>())]),
 
             agents: c.gauge_vec("hyperverge_agents", "Number of agents, by state. All replicas report the same value.", ("state", labels::agent_states())),
+            agents_outdated: c.gauge("hyperverge_agents_outdated", "Agents that are older than the control plane. All replicas of one version report the same value."),
             scheduler_jobs_scheduled_total: c.counter("scheduler_jobs_scheduled_total", "Monitor assignments created or moved to another agent."),
             planner_duration_seconds: c.histogram("hyperverge_planner_duration_seconds", "Time taken to assign monitors to agents, per run.", TASK_BUCKETS),
             retention_rows_deleted_total: c.counter_vec("hyperverge_retention_rows_deleted_total", "Rows deleted by the retention policy, by table.", [("table", labels::tables())]),

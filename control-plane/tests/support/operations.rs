@@ -55,6 +55,8 @@ fn setup_cases() -> Vec<RouteCase> {
         case(Method::PATCH, "/api/v1/regions/{id}", Admin, region_body, 200),
         case(get.clone(), "/api/v1/agents", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/agents/versions", Viewer, no_body, 200),
+        case(post.clone(), "/api/v1/agents/drain", Admin, || json!({ "ids": [] }), 200),
+        case(post.clone(), "/api/v1/agents/resume", Admin, || json!({ "ids": [] }), 200),
         case(post.clone(), "/api/v1/agents/{id}/drain", Admin, no_body, 200),
         case(post.clone(), "/api/v1/agents/{id}/resume", Admin, no_body, 200),
         case(get.clone(), "/api/v1/agents/{id}", Viewer, no_body, 200),

@@ -46,7 +46,10 @@ export function RegionPage({ name }: { name: string }): JSX.Element {
     >
       <RegionDifferences region={region.name} />
       <Card title="Agents">
-        <AgentTable region={region.name} />
+        <AgentTable
+          query={{ region: region.name, sort: "host" }}
+          emptyText="This region has no agents, so no checks run here."
+        />
       </Card>
       <RegionComparison metrics={QUANTILES} region={region.name}>
         {(monitors, quantile, range) => (

@@ -5,15 +5,15 @@ import { useLoad } from "../api/load";
 import { hasRole } from "../api/me";
 import { useFleetStatus } from "../dashboard/fleet-status";
 import { RegionTiles } from "../dashboard/tiles";
-import { AgentTable } from "../regions/agent-table";
+import { AgentFleet } from "../regions/agent-fleet";
 import { DifferenceList } from "../regions/differences";
 import { EnrolmentForm } from "../regions/enrolment-form";
 import { Tabs } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
 import { RegionForm } from "../regions/region-form";
 import { RegionGrid } from "../regions/region-grid";
-import { AgentVersions } from "../regions/agent-versions";
 import { href, narrow, query, regionHref } from "../routes";
+import { plural } from "../time";
 
 const VIEWS = [["compare", "Compare"], ["agents", "Agents"]] as const;
 
@@ -35,10 +35,10 @@ function Fleet(): JSX.Element {
   return (
     <>
       {hasRole("admin") && <Card title="Install an agent"><EnrolmentForm reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} /></Card>}
-      <AgentVersions />
+      {regions.data && regions.data.items.length > 0 && <AgentFleet regions={regions.data.items.map((region) => region.name)} />}
       {regions.data?.items.map((region) => (
         <Card key={region.id} title={region.private ? `${region.name} (private)` : region.name} aside={<a href={regionHref(region.name)}>View region</a>}>
-          <AgentTable region={region.name} />
+          <p>{region.agents > 0 ? plural(region.agents, "agent", "agents") : "This region has no agents, so no checks run here."}</p>
           <RegionForm region={region} reload={regions.reload} />
         </Card>
       ))}

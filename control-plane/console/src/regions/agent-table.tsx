@@ -1,139 +1,133 @@
-// Lists a region's agents, with actions to drain, resume and revoke them.
+// Lists agents, and drains or resumes the selected ones.
 import type { JSX } from "preact";
-import { api, byId, now } from "../api/client";
+import { useState } from "preact/hooks";
+import { api } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Agent, FallbackChannel } from "../api/types";
-import { span } from "../time";
-import type { State } from "../words";
+import { hasRole } from "../api/me";
+import type { Agent } from "../api/types";
 import { Action } from "../parts/form";
-import { Glyph } from "../parts/glyph";
+import { CheckboxField } from "../parts/inputs";
 import { Nothing, Scrolls } from "../parts/page";
+import type { AgentQuery } from "./agent-filters";
+import { AgentRow } from "./agent-row";
 
-const AGENT_ACTIONS = {
-  drain: (id: string) => api.POST("/agents/{id}/drain", byId(id)),
-  resume: (id: string) => api.POST("/agents/{id}/resume", byId(id)),
-  revoke: (id: string) => api.POST("/agents/{id}/revoke", byId(id)),
-};
+const MAX_ROWS = 200;
+const REFRESH_SECONDS = 5;
 
-function agentStatus(agent: Agent): [State, string] {
-  if (agent.state !== "enrolled") return ["down", `${agent.state}: ${agent.state_reason ?? ""}`];
-  if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
+const isReplaced = (agent: Agent): boolean =>
+  Boolean(agent.ephemeral) && agent.status === "offline" && !agent.monitors;
 
-  const sinceHeartbeat = span(now() - Date.parse(agent.last_heartbeat_at));
-  if (agent.draining) return ["paused", `draining, last seen ${sinceHeartbeat} ago`];
-  if (agent.old_keys) {
-    return [
-      "degraded",
-      `has outdated control plane keys, last seen ${sinceHeartbeat} ago. Upgrade or re-enrol the agent`,
-    ];
-  }
-
-  return agent.lost_at
-    ? ["down", `offline for ${sinceHeartbeat}`]
-    : ["up", `last seen ${sinceHeartbeat} ago`];
+interface BulkActionsProps {
+  selectableIds: string[];
+  ids: string[];
+  select: (ids: string[]) => void;
+  reload: () => void;
 }
 
-function rotationReminder(agent: Agent, channels: FallbackChannel[]): string {
-  const names = channels
-    .filter(({ agents }) =>
-      agents.some(({ id, state }) => id === agent.id && state !== "unsupported"),
-    )
-    .map(({ name }) => name);
-  return names.length > 0
-    ? ` Afterwards, rotate the credentials of its fallback channels: ${names.join(", ")}.`
-    : "";
+function BulkActions({ selectableIds, ids, select, reload }: BulkActionsProps): JSX.Element {
+  const finish = (): void => {
+    select([]);
+    reload();
+  };
+
+  return (
+    <div class="inline">
+      <CheckboxField
+        label="Select all"
+        value={ids.length === selectableIds.length}
+        change={(isChecked) => select(isChecked ? selectableIds : [])}
+      />
+      {ids.length > 0 && (
+        <>
+          <Action
+            class="button small"
+            act={() => api.POST("/agents/drain", { body: { ids } }).then(finish)}
+          >
+            Drain {ids.length} selected
+          </Action>
+          <Action
+            class="button small"
+            act={() => api.POST("/agents/resume", { body: { ids } }).then(finish)}
+          >
+            Resume {ids.length} selected
+          </Action>
+        </>
+      )}
+    </div>
+  );
 }
 
-export function AgentTable({ region }: { region: string }): JSX.Element {
+interface AgentTableProps {
+  query: AgentQuery;
+  emptyText: string;
+}
+
+export function AgentTable({ query, emptyText }: AgentTableProps): JSX.Element {
+  const state = query.status ? undefined : "enrolled,quarantined";
   const { data, error, reload } = useLoad(
     "/agents",
-    { query: { limit: 200, state: "enrolled,quarantined", region } },
-    5,
+    { query: { ...query, state, limit: MAX_ROWS } },
+    REFRESH_SECONDS,
   );
   const fallbackChannels = useLoad("/fallback", {}).data?.channels ?? [];
+  const [checkedIds, select] = useState<string[]>([]);
 
-  // Hide offline ephemeral agents, unless monitors are still assigned to them.
-  const agents =
-    data?.items.filter((agent) => !(agent.ephemeral && agent.lost_at && !agent.monitors)) ?? [];
-  if (agents.length === 0) {
+  const agents = data?.items.filter((agent) => query.status || !isReplaced(agent)) ?? [];
+  if (agents.length === 0 && !data?.next_cursor) {
     return (
       <Nothing error={error} loaded={data !== undefined}>
-        This region has no agents, so no checks run here.
+        {emptyText}
       </Nothing>
     );
   }
 
-  const actionHandler =
-    (agent: Agent, action: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
-      await AGENT_ACTIONS[action](agent.id);
-      reload();
-    };
+  const selectableIds = hasRole("admin")
+    ? agents.filter((agent) => agent.state === "enrolled").map((agent) => agent.id)
+    : [];
+  // An action must not affect agents that a filter has since hidden.
+  const ids = checkedIds.filter((id) => selectableIds.includes(id));
+  const toggle = (id: string): void =>
+    select(ids.includes(id) ? ids.filter((other) => other !== id) : [...ids, id]);
 
   return (
-    <Scrolls label={`Agents in ${region}`}>
-      <table class="figures">
-        <thead>
-          <tr>
-            <th>Host</th>
-            <th>Status</th>
-            <th>Version</th>
-            <th class="number">Monitors</th>
-            <th class="number">Clock skew</th>
-            <th>
-              <span class="unseen">Actions</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {agents.map((agent) => {
-            const [state, statusText] = agentStatus(agent);
-            return (
-              <tr key={agent.id} id={agent.id}>
-                <td class="whole" title={agent.id}>
-                  <b>{agent.host_name}</b>
-                  {agent.ephemeral && " (ephemeral)"}
-                </td>
-                <td class="whole">
-                  <Glyph state={state} /> {statusText}
-                </td>
-                <td data-label="Version">{agent.version}</td>
-                <td class="number" data-label="Monitors">
-                  {agent.monitors}
-                </td>
-                <td class="number" data-label="Clock skew">
-                  {agent.wall_skew_ms === null || agent.wall_skew_ms === undefined
-                    ? ""
-                    : `${agent.wall_skew_ms} ms`}
-                </td>
-                <td class="number whole">
-                  {agent.state === "enrolled" && (
-                    <Action
-                      needs="admin"
-                      class="button small"
-                      act={actionHandler(agent, agent.draining ? "resume" : "drain")}
-                    >
-                      {agent.draining ? "Resume" : "Drain"}
-                    </Action>
-                  )}{" "}
-                  <Action
-                    needs="admin"
-                    class="button small"
-                    sure={`Revoke ${agent.host_name}? The agent will be disconnected, and must be enrolled again to reconnect.${rotationReminder(agent, fallbackChannels)}`}
-                    act={actionHandler(agent, "revoke")}
-                  >
-                    Revoke
-                  </Action>
-                </td>
-              </tr>
-            );
-          })}
-        </tbody>
-      </table>
-      {data?.next_cursor && (
-        <p class="hint">
-          Showing the first 200. Run <code>hyperverge agents list</code> for the full list.
-        </p>
+    <>
+      {selectableIds.length > 0 && (
+        <BulkActions selectableIds={selectableIds} ids={ids} select={select} reload={reload} />
       )}
-    </Scrolls>
+      <Scrolls label="Agent list">
+        <table class="figures">
+          <thead>
+            <tr>
+              <th>Host</th>
+              <th>Status</th>
+              <th>Region</th>
+              <th>Version</th>
+              <th class="number">Monitors</th>
+              <th class="number">Clock skew</th>
+              <th>
+                <span class="unseen">Actions</span>
+              </th>
+            </tr>
+          </thead>
+          <tbody>
+            {agents.map((agent) => (
+              <AgentRow
+                key={agent.id}
+                agent={agent}
+                fallbackChannels={fallbackChannels}
+                isSelected={ids.includes(agent.id)}
+                toggle={selectableIds.includes(agent.id) ? () => toggle(agent.id) : undefined}
+                reload={reload}
+              />
+            ))}
+          </tbody>
+        </table>
+        {data?.next_cursor && (
+          <p class="hint">
+            Showing the first {MAX_ROWS}. Run <code>hyperverge agents list</code> for the full list.
+          </p>
+        )}
+      </Scrolls>
+    </>
   );
 }

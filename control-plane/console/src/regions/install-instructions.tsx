@@ -9,11 +9,25 @@ import { Tabs } from "../parts/form";
 const INSTALL_METHODS = [
   ["deb", "Debian, Ubuntu"],
   ["rpm", "Fedora, RHEL"],
-  ["container", "Container"],
+  ["docker", "Docker"],
+  ["podman", "Podman"],
   ["kubernetes", "Kubernetes"],
 ] as const;
 
 type InstallMethod = (typeof INSTALL_METHODS)[number][0];
+
+function containerCommands(runtime: "docker" | "podman", token: string, region: string): string {
+  // An agent ignores the token if its volume is already enrolled, so each region gets its own.
+  const name = `hyperverge-agent-${region}`;
+  const isPodman = runtime === "podman";
+  const runCommand = [
+    `${runtime} run --detach --name ${name} --hostname "$(uname -n)"`,
+    `--restart always --stop-timeout 60 -v ${name}:/var/lib/hyperverge-agent`,
+    ...(isPodman ? ["--sysctl net.ipv4.ping_group_range='65532 65532'"] : []),
+    `-e HYPERVERGE_ENROLLMENT__TOKEN=${token} hyperverge-agent`,
+  ].join(" \\\n    ");
+  return isPodman ? `${runCommand}\nsystemctl enable podman-restart` : runCommand;
+}
 
 function installCommands(method: InstallMethod, token: string, region: string): string {
   const enrolCommand = `hyperverge-agent enroll ${token} --config /etc/hyperverge/agent.toml`;
@@ -24,15 +38,7 @@ function installCommands(method: InstallMethod, token: string, region: string): 
       `helm upgrade hyperverge deploy/helm/hyperverge --namespace hyperverge --reuse-values --set agents.${region}.tokenSecret=${secretName}`,
     ].join("\n");
   }
-  if (method === "container") {
-    return [
-      "podman run --rm --volume hyperverge-agent:/var/lib/hyperverge-agent hyperverge-agent \\",
-      `    enroll ${token} --config /etc/hyperverge/agent.toml`,
-      "podman run --detach --restart always --volume hyperverge-agent:/var/lib/hyperverge-agent \\",
-      "    --sysctl net.ipv4.ping_group_range='65532 65532' hyperverge-agent",
-      "systemctl enable podman-restart",
-    ].join("\n");
-  }
+  if (method === "docker" || method === "podman") return containerCommands(method, token, region);
 
   const installPackage =
     method === "deb"

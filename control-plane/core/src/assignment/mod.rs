@@ -9,6 +9,7 @@
 //! check has changed. See `timing.rs` for each case, and `first_check.rs` for how first checks are
 //! paced.
 
+mod canary;
 mod first_check;
 mod monitors_without_votes;
 pub mod parts;
@@ -28,12 +29,15 @@ use hyperverge_protocol::pacing::{Pacer, check_cost};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+pub use canary::{CanaryProblem, find_canary_problems};
 pub use monitors_without_votes::monitors_without_votes;
 pub use placement::AssignmentRejection;
 pub use plan::plan;
 pub use regions::voting_region_names;
 pub use slots::Slots;
-pub use versions::{VersionGroup, VersionInput, compare_versions};
+pub use versions::{
+    AgentResult, UpgradeState, VersionGroup, VersionInput, VersionedAgent, compare_versions,
+};
 
 /// The state needed to plan an organisation's assignments.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,9 @@
 //! Compares agent versions across the fleet, to support canary upgrades.
 
-use super::{Agent, CurrentAssignment, Health, Monitor, Region};
+use super::{Agent, Health, Monitor, Region};
+use crate::fleet::version_sort_key;
 use crate::ids::MonitorId;
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::{FEATURES, Kind};
 use hyperverge_protocol::{
     ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRACE_CAPABILITY,
@@ -18,26 +20,54 @@ pub struct VersionGroup {
     pub agents: Vec<String>,
     /// Monitors in the group's regions that require a missing capability.
     pub unsupported_monitors: BTreeSet<MonitorId>,
-    /// Monitors that fail only on this group's agents and pass on another group's agents.
+    /// Monitors that fail only on this group's agents and pass on another group's agents,
+    /// excluding failures that began before the agent's upgrade.
     pub exclusive_failures: BTreeSet<MonitorId>,
+}
+
+/// An agent that has connected at least once.
+#[derive(Debug, Clone)]
+pub struct VersionedAgent {
+    pub agent: Agent,
+    pub version: String,
+    pub upgrade: UpgradeState,
+}
+
+/// When an agent got its current version, and how it has behaved since.
+#[derive(Debug, Clone)]
+pub struct UpgradeState {
+    pub host_name: String,
+    pub is_ephemeral: bool,
+    /// Checks that started after this time were run by the current version.
+    pub version_since: Timestamp,
+    pub distrusted_at: Option<Timestamp>,
+    /// The start of the latest check that passed or failed, among the agent's current monitors.
+    pub latest_result_at: Option<Timestamp>,
+}
+
+/// A monitor's latest result on one agent.
+#[derive(Debug, Clone)]
+pub struct AgentResult {
+    pub monitor_id: MonitorId,
+    pub agent_id: String,
+    /// When the monitor started failing in the agent's region, or `None` if it passes.
+    pub failing_since: Option<Timestamp>,
 }
 
 /// The fleet state needed to compare agent versions.
 #[derive(Debug)]
 pub struct VersionInput<'a> {
-    /// Enrolled agents that have connected, each with its version.
-    pub agents: &'a [(String, Agent)],
+    pub agents: &'a [VersionedAgent],
     pub regions: &'a [Region],
     pub monitors: &'a [Monitor],
-    /// The assignments of failing monitors that have produced results. The flag is `true` if the
-    /// assigned agent's checks fail.
-    pub results: &'a [(CurrentAssignment, bool)],
+    /// Every agent's result for the monitors that are failing in at least one region.
+    pub results: &'a [AgentResult],
 }
 
 /// Groups agents by version and missing capabilities, latest version first.
 pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
     let mut agents_by_group: BTreeMap<(&str, Vec<&'static str>), Vec<&Agent>> = BTreeMap::new();
-    for (version, agent) in input.agents {
+    for VersionedAgent { version, agent, .. } in input.agents {
         agents_by_group.entry((version, find_missing_capabilities(agent))).or_default().push(agent);
     }
 
@@ -52,9 +82,7 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
         .collect();
 
     groups.sort_by_cached_key(|group| {
-        let numbers =
-            group.version.split(['.', '-', '+']).map_while(|part| part.parse::<u64>().ok());
-        (std::cmp::Reverse(numbers.collect::<Vec<_>>()), group.missing_capabilities.len())
+        (std::cmp::Reverse(version_sort_key(&group.version)), group.missing_capabilities.len())
     });
     groups
 }
@@ -92,18 +120,22 @@ fn find_unsupported_monitors(
 
 fn find_exclusive_failures(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<MonitorId> {
     let group_ids: BTreeSet<&str> = agents.iter().map(|agent| agent.id.as_str()).collect();
-    let online_agents = input.agents.iter().filter(|(_, agent)| agent.health == Health::Healthy);
-    let online_ids: BTreeSet<&str> = online_agents.map(|(_, agent)| agent.id.as_str()).collect();
-    let monitors_where = |in_group: bool, fails: bool| -> BTreeSet<MonitorId> {
-        let results = input.results.iter().filter(|(assignment, failing)| {
-            let agent = assignment.agent_id.as_str();
-            online_ids.contains(agent) && group_ids.contains(agent) == in_group && *failing == fails
-        });
-        results.map(|(assignment, _)| assignment.monitor_id).collect()
-    };
+    let online_agents = input.agents.iter().filter(|entry| entry.agent.health == Health::Healthy);
+    let upgrade_times: BTreeMap<&str, Timestamp> =
+        online_agents.map(|entry| (entry.agent.id.as_str(), entry.upgrade.version_since)).collect();
 
-    let failing_in_group = monitors_where(true, true);
-    let passing_elsewhere = monitors_where(false, false);
-    let failing_elsewhere = monitors_where(false, true);
-    &(&failing_in_group & &passing_elsewhere) - &failing_elsewhere
+    let mut newly_failing = BTreeSet::new();
+    let mut passing_elsewhere = BTreeSet::new();
+    let mut failing_elsewhere = BTreeSet::new();
+    for result in input.results {
+        let Some(upgraded_at) = upgrade_times.get(result.agent_id.as_str()) else { continue };
+        let monitors = match (group_ids.contains(result.agent_id.as_str()), result.failing_since) {
+            (true, Some(since)) if since > *upgraded_at => &mut newly_failing,
+            (true, _) => continue,
+            (false, Some(_)) => &mut failing_elsewhere,
+            (false, None) => &mut passing_elsewhere,
+        };
+        monitors.insert(result.monitor_id);
+    }
+    &(&newly_failing & &passing_elsewhere) - &failing_elsewhere
 }

@@ -2,8 +2,9 @@
 
 use crate::units::ms;
 use hyperverge_control_core::assignment::{
-    Agent, AssignmentRejection, CurrentAssignment, Health, Monitor, PlannerInput, Region,
-    VersionInput, compare_versions, plan,
+    Agent, AgentResult, AssignmentRejection, CanaryProblem, CurrentAssignment, Health, Monitor,
+    PlannerInput, Region, UpgradeState, VersionInput, VersionedAgent, compare_versions,
+    find_canary_problems, plan,
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::Timestamp;
@@ -145,22 +146,64 @@ fn private_region_requires_explicit_selection() {
     );
 }
 
+/// Returns an agent that was upgraded at 1,000 ms, and has reported results since.
+fn upgraded(version: &str, agent: Agent) -> VersionedAgent {
+    let upgrade = UpgradeState {
+        host_name: agent.id.clone(),
+        is_ephemeral: false,
+        version_since: Timestamp::UNIX_EPOCH + ms(1_000),
+        distrusted_at: None,
+        latest_result_at: Some(Timestamp::UNIX_EPOCH + ms(3_000)),
+    };
+    VersionedAgent { agent, version: version.to_owned(), upgrade }
+}
+
+#[test]
+fn canary_must_report_reliable_results() {
+    let fleet = assigned_fleet(&["a"]);
+    let problems_after = |change: fn(&mut UpgradeState)| {
+        let mut agents = [upgraded("0.10.0", agent("new")), upgraded("0.9.0", agent("old"))];
+        change(&mut agents[0].upgrade);
+        let input = VersionInput {
+            agents: &agents,
+            regions: &fleet.regions,
+            monitors: &fleet.monitors,
+            results: &[],
+        };
+        find_canary_problems(&input, &compare_versions(&input))
+    };
+
+    assert_eq!(problems_after(|state| state.distrusted_at = Some(state.version_since)), []);
+    assert_eq!(
+        problems_after(|state| state.distrusted_at = state.latest_result_at),
+        [CanaryProblem::Unreliable { host_name: "new".to_owned() }]
+    );
+    assert_eq!(
+        problems_after(|state| state.latest_result_at = Some(state.version_since)),
+        [CanaryProblem::NoResults]
+    );
+}
+
 #[test]
 fn version_comparison_reports_regressions_and_unsupported_monitors() {
     let mut input = assigned_fleet(&["a"]);
     input.monitors[0].required_features.insert(FEATURES[0].to_owned());
     let mut old_agent = agent("old");
     old_agent.capabilities.remove(FEATURES[0]);
-    let agents = [("0.9.0".to_owned(), old_agent), ("0.10.0".to_owned(), agent("new"))];
-    let result = |monitor: usize, agent: &str, fails: bool| {
-        (CurrentAssignment { agent_id: agent.to_owned(), ..input.current[monitor].clone() }, fails)
+    let agents = [upgraded("0.9.0", old_agent), upgraded("0.10.0", agent("new"))];
+    let result = |monitor: usize, agent: &str, failing_since_ms: Option<i64>| AgentResult {
+        monitor_id: input.monitors[monitor].id,
+        agent_id: agent.to_owned(),
+        failing_since: failing_since_ms.map(|since| Timestamp::UNIX_EPOCH + ms(since)),
     };
     let results = [
-        result(1, "new", true),
-        result(1, "old", false),
-        result(2, "new", true),
-        result(2, "old", true),
-        result(3, "new", true),
+        result(1, "new", Some(2_000)),
+        result(1, "old", None),
+        result(2, "new", Some(2_000)),
+        result(2, "old", Some(2_000)),
+        result(3, "new", Some(2_000)),
+        result(4, "new", Some(1_000)),
+        result(4, "old", None),
     ];
 
     let regions = &input.regions[..];

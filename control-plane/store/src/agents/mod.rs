@@ -9,10 +9,12 @@ mod lanes;
 mod leaving;
 mod presence;
 mod reports;
+mod upgrades;
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Fingerprints;
+use hyperverge_control_core::fleet::{self, AgentStatus};
 use hyperverge_control_core::ids::{AgentSessionId, EnrollmentTokenId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
@@ -28,6 +30,7 @@ pub use presence::{
     lock_processes, mark_distrusted, mark_offline, mark_online, mark_trusted, start_session,
 };
 pub use reports::{SessionReport, store_reports};
+pub use upgrades::list_upgrade_states;
 
 /// Whether an agent is allowed to connect and run checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -88,6 +91,8 @@ pub struct Agent {
     /// Version of the assignments that the agent reports it is running.
     pub accepted_version: Option<i64>,
     pub lost_at: Option<Timestamp>,
+    /// Whether the agent has announced that it is shutting down.
+    pub has_left: bool,
     /// The enrolment token that the agent used most recently.
     pub token_id: Option<EnrollmentTokenId>,
     pub is_draining: bool,
@@ -98,6 +103,23 @@ pub struct Agent {
     pub next_key_id: Option<String>,
     /// The control plane keys that the agent trusts.
     pub trusted_keys: Fingerprints,
+}
+
+impl Agent {
+    pub fn status(&self) -> AgentStatus {
+        let is_connected =
+            self.last_heartbeat_at.is_some() && self.lost_at.is_none() && !self.has_left;
+        match self.state {
+            AgentState::Enrolled => AgentStatus::for_enrolled_agent(is_connected, self.is_draining),
+            AgentState::Quarantined => AgentStatus::Quarantined,
+            AgentState::Revoked => AgentStatus::Revoked,
+        }
+    }
+
+    /// Returns `true` if the agent is still in service, and older than the control plane.
+    pub fn is_outdated(&self) -> bool {
+        self.status().is_in_service(self.is_ephemeral) && fleet::is_outdated(&self.version)
+    }
 }
 
 /// Criteria for listing agents.
@@ -178,6 +200,17 @@ pub async fn list(
     tx.fetch_as(sql, values, agent_from_row).await
 }
 
+/// Returns an organisation's enrolled agents, sorted by host name.
+pub async fn list_enrolled(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<Vec<Agent>, StoreError> {
+    const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
+        JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
+        WHERE a.organisation_id = $1 AND a.state = 'enrolled' ORDER BY a.host_name, a.id";
+    tx.fetch_as(SQL, params![organisation_id], agent_from_row).await
+}
+
 /// Sets an agent's state, returning `true` if it changed. A revoked agent can't be reinstated.
 pub async fn set_state(
     tx: &mut Tx,
@@ -216,7 +249,7 @@ fn agent_from_row(row: &Row) -> Result<Agent, StoreError> {
         get: organisation_id, id, public_key, region_id, region, state_reason, host_name, version,
             enrolled_at, last_heartbeat_at, session_id, wall_skew_ms, complete_through,
             accepted_version, lost_at, token_id, is_draining, is_ephemeral, key_id,
-            next_key_id;
+            next_key_id, has_left;
         parse: state, trusted_keys;
         json: capabilities;
     }))

@@ -60,6 +60,9 @@ pub async fn start_session(
                 WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
         WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
 
+    super::upgrades::record_version_change(tx, organisation_id, agent_id, hello.version, now)
+        .await?;
+
     let capabilities = to_json_column("capabilities", &hello.capabilities)?;
     let values = params![
         organisation_id,

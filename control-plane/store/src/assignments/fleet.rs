@@ -2,10 +2,10 @@
 
 use crate::agents::AgentState;
 use crate::{StoreError, Tx, from_row, params};
-use hyperverge_control_core::assignment::{Agent, CurrentAssignment, Health, Region};
+use hyperverge_control_core::assignment::{Agent, AgentResult, Health, Region};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// An organisation's regions and agents.
 #[derive(Debug, Clone)]
@@ -127,32 +127,35 @@ pub async fn count_for_agent(
     row.map_or(Ok(0), |row| row.get("monitors"))
 }
 
-/// Returns the assignments of monitors that are failing in at least one region.
+/// Returns each agent's result for the monitors that are failing in at least one region.
 ///
-/// Each assignment is paired with `true` if its own region is failing. Assignments without results
-/// are omitted. At most `limit` failing region states are read.
+/// Assignments without results are omitted. At most `limit` failing region states are read.
 pub async fn list_for_failing_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
-) -> Result<Vec<(CurrentAssignment, bool)>, StoreError> {
-    const SQL: &str = "SELECT monitor_id, region_id FROM region_states
+) -> Result<Vec<AgentResult>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, region_id,
+            CASE WHEN state = 'down' THEN since ELSE COALESCE(streak_began, since) END AS since
+        FROM region_states
         WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
 
-    let mut failing_regions: BTreeSet<(MonitorId, RegionId)> = BTreeSet::new();
+    let mut failing_regions: BTreeMap<(MonitorId, RegionId), Timestamp> = BTreeMap::new();
     for row in tx.fetch_all(SQL, params![organisation_id, limit]).await? {
-        failing_regions.insert((row.get("monitor_id")?, row.get("region_id")?));
+        failing_regions.insert((row.get("monitor_id")?, row.get("region_id")?), row.get("since")?);
     }
 
-    let monitor_ids = failing_regions.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let monitor_ids = failing_regions.keys().map(|(monitor_id, _)| *monitor_id).collect();
     let current_assignments =
         super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
     let assignments_with_results = current_assignments
         .filter(|assignment| assignment.able_at.is_some() && assignment.refusal.is_none())
-        .map(|assignment| {
-            let is_failing =
-                failing_regions.contains(&(assignment.monitor_id, assignment.region_id));
-            (assignment.into(), is_failing)
+        .map(|assignment| AgentResult {
+            failing_since: failing_regions
+                .get(&(assignment.monitor_id, assignment.region_id))
+                .copied(),
+            monitor_id: assignment.monitor_id,
+            agent_id: assignment.agent_id,
         });
     Ok(assignments_with_results.collect())
 }

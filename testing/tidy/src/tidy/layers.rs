@@ -33,7 +33,7 @@ const BINARY_LAYERS: Layers = &[
 const CORE_LAYERS: Layers = &[
     &["ids", "time"],
     &["time_text", "words"],
-    &["capacity", "client_address", "overload", "probe_metrics", "rate_limit"],
+    &["capacity", "client_address", "fleet", "overload", "probe_metrics", "rate_limit"],
     &["liveness", "secrets", "severity", "shared_key", "subject", "watchdog"],
     &["agreement", "assignment"],
     &["correlation"],

@@ -1,13 +1,16 @@
-//! `POST /agents/{id}/drain` and `POST /agents/{id}/resume`.
+//! Endpoints that drain or resume one agent, or several at once.
 
 use crate::caller::Admin;
+use crate::input::JsonBody;
+use crate::limits::MAX_SELECTED_AGENTS;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::{Path, State};
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::agents::{self, AgentState};
-use hyperverge_control_store::audit;
+use hyperverge_control_store::{Tx, audit};
+use std::collections::BTreeSet;
 
 /// Drains an agent by moving its monitors to other agents in the region. It keeps any monitors that
 /// no other agent can run. A draining agent can go offline without raising an alert, provided that
@@ -20,7 +23,7 @@ pub(super) async fn drain(
     Admin(caller): Admin,
     Path(id): Path<String>,
 ) -> Result<Json<types::Agent>, Problem> {
-    set_draining(&api, &caller, &id, true).await
+    update_one(&api, &caller, &id, true).await
 }
 
 /// Stops draining an agent, so that it is assigned monitors again.
@@ -32,31 +35,96 @@ pub(super) async fn resume(
     Admin(caller): Admin,
     Path(id): Path<String>,
 ) -> Result<Json<types::Agent>, Problem> {
-    set_draining(&api, &caller, &id, false).await
+    update_one(&api, &caller, &id, false).await
 }
 
-async fn set_draining(
+/// Drains several agents at once, so that their monitors don't move to each other. If any agent is
+/// unknown, quarantined or revoked, nothing changes.
+#[utoipa::path(post, path = "/agents/drain", tag = "fleet", operation_id = "drain_agents",
+    request_body = types::AgentSelection, responses((status = 200, body = types::UpdatedAgents)))]
+pub(super) async fn drain_many(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    body: JsonBody,
+) -> Result<Json<types::UpdatedAgents>, Problem> {
+    update_many(&api, &caller, body.parse()?, true).await
+}
+
+/// Stops draining several agents. If any agent is unknown, quarantined or revoked, nothing changes.
+#[utoipa::path(post, path = "/agents/resume", tag = "fleet", operation_id = "resume_agents",
+    request_body = types::AgentSelection, responses((status = 200, body = types::UpdatedAgents)))]
+pub(super) async fn resume_many(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    body: JsonBody,
+) -> Result<Json<types::UpdatedAgents>, Problem> {
+    update_many(&api, &caller, body.parse()?, false).await
+}
+
+async fn update_one(
     api: &Api,
     caller: &Caller,
     id: &str,
     is_draining: bool,
 ) -> Result<Json<types::Agent>, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let agent = agents::find(&mut tx, id).await?;
-    let agent = agent.filter(|agent| agent.organisation_id == caller.organisation);
-    let mut agent = agent.ok_or_else(|| Problem::not_found("agent"))?;
-    if agent.state != AgentState::Enrolled {
-        return Err(Problem::conflict(format!("the agent is {}", agent.state.as_str())));
-    }
-
-    if std::mem::replace(&mut agent.is_draining, is_draining) != is_draining {
-        agents::set_draining(&mut tx, caller.organisation, id, is_draining).await?;
-        let action = if is_draining { "drained" } else { "resumed" };
-        audit::record_action(&mut tx, caller, action, ("agent", id, &agent.host_name)).await?;
-    }
-
-    let agent = super::to_response(&mut tx, agent).await?;
+    let agent = set_draining(&mut tx, caller, id, is_draining).await?;
+    let agent = agent.ok_or_else(|| Problem::not_found("agent"))?;
     tx.commit().await?;
     api.shared.wake_signals.planner.notify_one();
     Ok(Json(agent))
+}
+
+async fn update_many(
+    api: &Api,
+    caller: &Caller,
+    selection: types::AgentSelection,
+    is_draining: bool,
+) -> Result<Json<types::UpdatedAgents>, Problem> {
+    if selection.ids.len() > MAX_SELECTED_AGENTS {
+        return Err(Problem::invalid_field(
+            "ids",
+            format!("must contain at most {MAX_SELECTED_AGENTS} agents"),
+        ));
+    }
+
+    let mut tx = api.shared.store.begin().await?;
+    let mut agents = Vec::new();
+    // Concurrent requests lock the agents in the same order, so they can't deadlock.
+    for id in BTreeSet::from_iter(selection.ids) {
+        let agent = set_draining(&mut tx, caller, &id, is_draining).await?;
+        agents.push(agent.ok_or_else(|| {
+            Problem::invalid_field("ids", "must contain only the IDs of existing agents")
+        })?);
+    }
+    tx.commit().await?;
+    api.shared.wake_signals.planner.notify_one();
+    Ok(Json(types::UpdatedAgents { agents }))
+}
+
+/// Returns the updated agent, or `None` if the caller's organisation has no such agent.
+async fn set_draining(
+    tx: &mut Tx,
+    caller: &Caller,
+    id: &str,
+    is_draining: bool,
+) -> Result<Option<types::Agent>, Problem> {
+    let agent = agents::find(tx, id).await?;
+    let Some(mut agent) = agent.filter(|agent| agent.organisation_id == caller.organisation) else {
+        return Ok(None);
+    };
+    if agent.state != AgentState::Enrolled {
+        return Err(Problem::conflict(format!(
+            "the agent is {} ({})",
+            agent.status(),
+            agent.host_name
+        )));
+    }
+
+    if std::mem::replace(&mut agent.is_draining, is_draining) != is_draining {
+        agents::set_draining(tx, caller.organisation, id, is_draining).await?;
+        let action = if is_draining { "drained" } else { "resumed" };
+        audit::record_action(tx, caller, action, ("agent", id, &agent.host_name)).await?;
+    }
+    Ok(Some(super::to_response(tx, agent).await?))
 }

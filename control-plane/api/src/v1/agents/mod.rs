@@ -3,6 +3,7 @@
 mod drain;
 mod get;
 mod list;
+mod order;
 mod revoke;
 mod versions;
 
@@ -21,6 +22,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(versions::versions))
         .routes(routes!(drain::drain))
         .routes(routes!(drain::resume))
+        .routes(routes!(drain::drain_many))
+        .routes(routes!(drain::resume_many))
         .routes(routes!(revoke::revoke))
 }
 
@@ -28,6 +31,8 @@ async fn to_response(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreErr
     let keys = key_fingerprints::list(tx).await?;
     let has_old_keys = agent.trusted_keys.missing_kinds(&keys).next().is_some();
     Ok(types::Agent {
+        status: agent.status().to_string(),
+        outdated: agent.is_outdated(),
         old_keys: has_old_keys,
         key_id: agent.key_id.unwrap_or_else(|| agent.id.clone()),
         monitors: assignments::count_for_agent(tx, agent.organisation_id, &agent.id).await?,

@@ -1,14 +1,17 @@
 //! `GET /agents/versions`.
 
 use crate::caller::Viewer;
+use crate::install::Installer;
 use crate::limits::{MAX_VERSION_REPORT_FAILURES, MAX_VERSION_REPORT_MONITORS};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_core::assignment::{Monitor, VersionInput, compare_versions};
+use hyperverge_control_core::assignment::{
+    Monitor, VersionInput, VersionedAgent, compare_versions, find_canary_problems,
+};
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_store::{assignments, monitors};
+use hyperverge_control_store::{agents, assignments, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Compares agent versions, listing the monitors that each version cannot run and those that fail
@@ -23,16 +26,25 @@ pub(super) async fn versions(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
+    let mut upgrades = agents::list_upgrade_states(&mut tx, organisation).await?;
     let specs = monitors::load_all_enabled(&mut tx, organisation).await?;
     let results =
         assignments::list_for_failing_monitors(&mut tx, organisation, MAX_VERSION_REPORT_FAILURES)
             .await?;
     drop(tx);
 
-    let enrolled_agents =
-        fleet.agents.iter().filter(|agent| agent.is_enrolled() && !agent.capabilities.is_empty());
-    let agents: Vec<_> =
-        enrolled_agents.map(|agent| (agent.version.clone(), agent.to_planner_agent(now))).collect();
+    let agents: Vec<_> = fleet
+        .agents
+        .iter()
+        .filter(|agent| !agent.capabilities.is_empty())
+        .filter_map(|agent| {
+            Some(VersionedAgent {
+                upgrade: upgrades.remove(&agent.id)?,
+                agent: agent.to_planner_agent(now),
+                version: agent.version.clone(),
+            })
+        })
+        .collect();
     let monitors: Vec<_> =
         specs.iter().map(|(id, monitor)| Monitor::from_spec(*id, 0, &monitor.spec)).collect();
     let input = VersionInput {
@@ -55,7 +67,10 @@ pub(super) async fn versions(
         types::MonitorSample { count: sorted_names.len(), monitors }
     };
 
-    let items = compare_versions(&input).into_iter().map(|group| types::AgentVersion {
+    let groups = compare_versions(&input);
+    let canary_problems = find_canary_problems(&input, &groups);
+    let upgrade_command = Installer::load(&api).await.upgrade_command();
+    let items = groups.into_iter().map(|group| types::AgentVersion {
         cannot_run: sample_names(&group.unsupported_monitors),
         fails_alone: sample_names(&group.exclusive_failures),
         lacks: group.missing_capabilities.into_iter().map(str::to_owned).collect(),
@@ -63,5 +78,10 @@ pub(super) async fn versions(
         agents: group.agents,
     });
     let control_plane = env!("CARGO_PKG_VERSION").to_owned();
-    Ok(Json(types::AgentVersions { control_plane, items: items.collect() }))
+    Ok(Json(types::AgentVersions {
+        control_plane,
+        items: items.collect(),
+        canary_problems: Some(canary_problems.iter().map(ToString::to_string).collect()),
+        upgrade_command,
+    }))
 }

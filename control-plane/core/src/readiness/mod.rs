@@ -1,8 +1,12 @@
 //! The production readiness checklist. An item needs evidence that it works, not only a setting.
 
+mod agents;
+
 use crate::hosting::CertificateStatus;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
+
+pub use agents::{EphemeralToken, TokenCapacity, assess_agent_versions, assess_ephemeral_tokens};
 
 /// The region of the agent that runs on the control plane's own host.
 pub const LOCAL_REGION: &str = "local";
@@ -16,7 +20,7 @@ const MAX_WATCHDOG_PING_AGE: TimeDelta = TimeDelta::from_mins(3);
 pub struct Assessment {
     pub summary: String,
     /// What to do, or `None` if the item is ready.
-    pub fix: Option<&'static str>,
+    pub fix: Option<String>,
 }
 
 impl Assessment {
@@ -24,8 +28,8 @@ impl Assessment {
         Self { summary: summary.into(), fix: None }
     }
 
-    fn not_ready(summary: impl Into<String>, fix: &'static str) -> Self {
-        Self { summary: summary.into(), fix: Some(fix) }
+    fn not_ready(summary: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { summary: summary.into(), fix: Some(fix.into()) }
     }
 }
 
@@ -106,7 +110,7 @@ pub fn assess_backup(backup: BackupState) -> Assessment {
     if backup.is_keys_only {
         summary.push_str(" It contains only the keys, so back up PostgreSQL with its own tools.");
     }
-    Assessment { summary, fix: (age > backup.max_age).then_some(fix) }
+    Assessment { summary, fix: (age > backup.max_age).then(|| fix.to_owned()) }
 }
 
 /// An enabled notification channel.

@@ -1,0 +1,73 @@
+//! `hyperverge agents list`, and the filters that it shares with `drain` and `resume`.
+
+use crate::client::{Client, Paginator};
+use crate::resource::{Resource, print_rows};
+use crate::session::{Output, client, decode_response, with_query};
+use anyhow::Result;
+use hyperverge_api_types::Agent;
+use hyperverge_control_core::fleet::natural_sort_key;
+use serde_json::Value;
+
+#[derive(Debug, clap::Args)]
+#[group(id = "filter")]
+pub(super) struct Filter {
+    /// Filter by status: online, draining, offline, enrolled (any of those three), quarantined or
+    /// revoked.
+    #[arg(long, visible_alias = "status", value_name = "STATUS")]
+    state: Vec<String>,
+    /// Filter by region.
+    #[arg(long)]
+    region: Option<String>,
+    /// Filter by version, such as 0.5.0.
+    #[arg(long)]
+    version: Option<String>,
+    /// Only include agents that are older than the control plane.
+    #[arg(long)]
+    outdated: bool,
+}
+
+impl Filter {
+    pub(super) async fn fetch(self, client: &Client, sort: Option<String>) -> Result<Vec<Value>> {
+        let is_any_state = self.state.is_empty() || self.state == ["all"];
+        let parameters = [
+            ("state", (!is_any_state).then(|| self.state.join(","))),
+            ("region", self.region),
+            ("version", self.version),
+            ("outdated", self.outdated.then(|| "true".to_owned())),
+            ("sort", sort),
+        ];
+        Ok(Paginator::new(client, &with_query(Agent::PATH, parameters)).fetch_all_json().await?)
+    }
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    #[command(flatten)]
+    filter: Filter,
+    /// Sort by host, region, status, version or last-heartbeat. A leading - reverses the order.
+    #[arg(long, alias = "sort-by", value_name = "FIELD", allow_hyphen_values = true)]
+    sort: Option<String>,
+    /// Has no effect, because lists are always complete.
+    #[arg(long = "all", short = 'A', hide = true)]
+    _all: bool,
+    #[command(flatten)]
+    output: Output,
+}
+
+pub(super) async fn run(Options { filter, sort, output, .. }: Options) -> Result<()> {
+    let items = filter.fetch(&client()?, sort.clone()).await?;
+    if !output.is_table() {
+        output.print_if_structured(&Agent::list_document(items));
+        return Ok(());
+    }
+
+    let mut agents: Vec<Agent> = decode_response(&items.into())?;
+    // The default order is applied here, because control planes up to 0.5.0 reject `sort`.
+    if sort.is_none() {
+        agents.sort_by_cached_key(|agent| {
+            (natural_sort_key(&agent.region), natural_sort_key(&agent.host_name))
+        });
+    }
+    print_rows(&agents);
+    Ok(())
+}

@@ -1,0 +1,143 @@
+"""Tests the agent list, draining several agents, canary comparisons and agent readiness."""
+
+import json
+import sqlite3
+from collections.abc import Mapping
+from contextlib import closing
+from typing import Any
+
+from harness.clock import HarnessError, wait_for
+from harness.programs import Agent
+
+from .browser import Browser
+from .case import TIMEOUT
+from .shell import ShellCase
+
+OLD_VERSION = "0.5.0"
+CANARY_GATE = "hyperverge agents versions --fail-if-worse"
+
+
+class AgentFleet(ShellCase):
+    async def handle_request(self, headers: Mapping[str, str], body: bytes) -> int:
+        """Fails monitors only in the region `canary`."""
+        status = await super().handle_request(headers, body)
+        return status if "/canary/" in headers["x-hyperverge-check"] else 200
+
+    def override(self, agent: Agent, column: str, value: str) -> None:
+        """Replaces what a connected agent reported about itself, until it reconnects."""
+        path = self.directory / "control-plane.db"
+        with closing(sqlite3.connect(path, timeout=TIMEOUT)) as database, database:
+            database.execute(f"UPDATE agents SET {column} = ? WHERE id = ?", (value, agent.id))
+
+    def start_fleet(self) -> dict[str, Agent]:
+        agents = {}
+        for host, region in (("probe-10", "eu"), ("probe-9", "eu"), ("probe-1", "us")):
+            agents[host] = self.installation.connect_agent(region)
+            self.override(agents[host], "host_name", host)
+        self.override(agents["probe-10"], "version", OLD_VERSION)
+        return agents
+
+    def hosts(self, flags: str = "") -> list[str]:
+        rows = self.shell(f"hyperverge agents list {flags}").stdout.splitlines()[1:]
+        return [row.split()[0] for row in rows]
+
+    def readiness_item(self, item_id: str) -> Any:
+        items = self.api.call("GET", "readiness")["items"]
+        return next((item for item in items if item["id"] == item_id), None)
+
+    def canary_failures(self) -> Any:
+        return self.api.call("GET", "agents/versions")["items"][0]["fails_alone"]["monitors"]
+
+    def test_agents_are_filtered_sorted_and_drained(self) -> None:
+        self.start_with_cli()
+        agents = self.start_fleet()
+        self.assertEqual(self.hosts(), ["probe-9", "probe-10", "probe-1"])
+        self.assertEqual(self.hosts("--sort version"), ["probe-10", "probe-1", "probe-9"])
+        self.assertEqual(self.hosts("--status Online --region us"), ["probe-1"])
+        self.assertEqual(self.hosts(f"--version {OLD_VERSION}"), ["probe-10"])
+        self.assertIn("probe-10", self.readiness_item("agent_versions")["summary"])
+
+        path = "agents?sort=-host&limit=2"
+        cursor = self.api.call("GET", path)["next_cursor"]
+        last_page = self.api.call("GET", f"{path}&cursor={cursor}")
+        self.assertEqual([agent["host_name"] for agent in last_page["items"]], ["probe-1"])
+
+        self.shell("hyperverge agents drain", code=2)
+        self.shell("hyperverge agents drain probe-9 probe-10")
+        self.shell("hyperverge agents resume --outdated")
+        with self.assertRaisesRegex(HarnessError, "422"):
+            self.api.call("POST", "agents/drain", {"ids": [agents["probe-1"].id, "unknown"]})
+        self.assertEqual(self.hosts("--status draining"), ["probe-9"])
+
+        agents["probe-1"].shut_down()
+        wait_for("the offline agent", lambda: self.hosts("--status offline") == ["probe-1"])
+        self.assertRegex(self.shell("hyperverge agents list").stdout, "probe-1 +us +offline")
+        self.assertEqual(len(self.hosts("--status enrolled")), 3)
+
+        # The gauges are refreshed at startup, which saves waiting for the next refresh.
+        agents["probe-10"].stop(kill=True)
+        self.control_plane.stop(kill=True)
+        self.control_plane.start_and_wait()
+        wait_for("the metric", lambda: self.api.metric("hyperverge_agents_outdated") == 1)
+        self.installation.revoke(agents["probe-10"])
+        self.assertTrue(self.readiness_item("agent_versions")["ready"])
+
+    def test_console_drains_only_the_visible_selection(self) -> None:
+        self.start_with_cli()
+        browser = Browser(self, "agents.mjs")
+        self.start_fleet()
+        browser.expect({})
+        self.assertEqual(self.hosts("--status draining"), ["probe-9", "probe-10"])
+
+    def test_canary_is_blamed_only_for_failures_since_its_upgrade(self) -> None:
+        self.start_with_cli(("canary", "stable"))
+        for agent in self.installation.agents.values():
+            self.override(agent, "version", OLD_VERSION)
+        self.failing.add("blocked")
+        blocked_id = self.create_monitor("blocked")
+        self.create_monitor("shop")
+        wait_for(
+            "results from both regions",
+            lambda: len({result["region"] for result in self.results(blocked_id)}) == 2,
+        )
+        self.shell(CANARY_GATE)
+
+        canary = self.installation.agents["canary"]
+        canary.shut_down()
+        canary.start()
+        wait_for("the upgrade", lambda: not self.installation.get_agent(canary)["outdated"])
+        wait_for(
+            "a healthy canary",
+            lambda: not self.api.call("GET", "agents/versions")["canary_problems"],
+        )
+        self.shell(CANARY_GATE)
+
+        self.failing.add("shop")
+        wait_for("the regression", self.canary_failures)
+        report = json.loads(self.shell(f"{CANARY_GATE} --json", code=8).stdout)
+        self.assertEqual(report["items"][0]["fails_alone"]["monitors"], ["shop"])
+        self.shell("hyperverge agents versions")
+
+        canary.shut_down()
+        wait_for("the offline canary", lambda: self.hosts("--status offline"))
+        self.assertIn("is offline", self.shell(CANARY_GATE, code=8).stderr)
+
+    def test_readiness_warns_before_ephemeral_agents_cannot_enrol(self) -> None:
+        self.start_control_plane()
+        for uses, expires_in, expected in (
+            (100, "31d", "can enrol"),
+            (100, "29d", "expires on"),
+            (3, "31d", "only 1 of 3 uses left"),
+            (2, "31d", "no longer valid"),
+        ):
+            self.assertIsNone(self.readiness_item("enrollment_tokens"))
+            token = self.installation.create_enrolment_token(
+                "eu", ephemeral=True, uses=uses, expires_in=expires_in
+            )
+            agents = [self.installation.start_agent_with_token(token) for _ in range(2)]
+
+            item = self.readiness_item("enrollment_tokens")
+            self.assertIn(expected, item["summary"])
+            self.assertEqual(item["ready"], expected == "can enrol")
+            for agent in agents:
+                self.installation.revoke(agent)
