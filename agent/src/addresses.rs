@@ -24,13 +24,17 @@ pub struct KnownAddresses {
     /// address.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub token_addresses: Vec<String>,
+    /// The first `url`, saved here when the control plane sends another. It remains as a fallback,
+    /// because a restore or rollback can bring it back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token_url: Option<String>,
 }
 
 impl KnownAddresses {
     pub fn from_token(token: &EnrollmentToken) -> Self {
         let quic = token.addresses.clone();
         let url = token.url.clone();
-        Self { quic, url, last_connected: None, token_addresses: Vec::new() }
+        Self { quic, url, last_connected: None, token_addresses: Vec::new(), token_url: None }
     }
 
     /// Applies addresses announced by the control plane, ignoring empty values. Returns `true` if
@@ -43,8 +47,11 @@ impl KnownAddresses {
                 self.token_addresses = old_addresses;
             }
         }
-        if url.is_some() {
-            self.url = url;
+        if url.is_some() && url != self.url {
+            let old_url = std::mem::replace(&mut self.url, url);
+            if self.token_url.is_none() {
+                self.token_url = old_url;
+            }
         }
         *self != previous_state
     }
@@ -59,7 +66,8 @@ impl KnownAddresses {
         };
         let advertised =
             self.quic.iter().chain(&self.url).map(|address| Route::from_address(address));
-        let fallbacks = self.last_connected.iter().chain(&self.token_addresses);
+        let fallbacks =
+            self.last_connected.iter().chain(&self.token_addresses).chain(&self.token_url);
         let fallbacks =
             fallbacks.map(|address| Route::from_address(address)).filter(is_allowed).collect();
         routes.replace(agent_id.as_bytes(), advertised.filter(is_allowed).collect(), fallbacks);

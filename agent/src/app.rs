@@ -9,20 +9,21 @@ use crate::config::Config;
 use crate::engine::{self, Engine, Input};
 use crate::fallback::FallbackHandle;
 use crate::hand_over::hand_over;
-use crate::identity::{self, ActiveEnrollment};
+use crate::identity::ActiveEnrollment;
 use crate::link::connect::Connector;
 use crate::link::task::{self, LinkTask};
 use crate::metrics::Metrics;
 use crate::runner::Prober;
 use crate::spool::Spool;
+use crate::startup::{self, EnrolledHost};
 use crate::status::Status;
 use crate::{clock, host_name, limits, server, sockets};
 use anyhow::{Context, ensure};
 use hyperverge_agent_core::schedule::ConcurrencyLimits;
 use hyperverge_agent_core::spool::SpoolLimits;
 use hyperverge_platform::open_files;
+use std::net::SocketAddr;
 use std::sync::Arc;
-use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
@@ -33,12 +34,16 @@ pub async fn run<P: Prober>(
     prober: Arc<P>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
+    let Some(host) = stop.run_until_cancelled(startup::prepare(config)).await else {
+        return Ok(());
+    };
+    let EnrolledHost { key, enrolment, listener } = host?;
+    log_start(&enrolment, listener.local_addr()?);
+
     let state_dir = &config.state_dir;
-    let (key, enrolment) = identity::load(state_dir)?.context(identity::NOT_ENROLLED)?;
     let metrics = Arc::new(Metrics::new());
     let status = Arc::new(Status::default());
     let boot_id = clock::kernel_boot_id();
-    let listener = listen(config, &enrolment).await?;
     let (spool, recovered_state) =
         Spool::open(state_dir, spool_limits(config), key.clone(), boot_id, metrics.clone())?;
     let fallback = FallbackHandle::load(state_dir, enrolment.agent_id, boot_id);
@@ -134,17 +139,14 @@ fn concurrency_limits(config: &Config) -> ConcurrencyLimits {
     fitted
 }
 
-/// Binds the health and metrics listener, and logs the startup message.
-async fn listen(config: &Config, enrolment: &ActiveEnrollment) -> anyhow::Result<TcpListener> {
-    let listener = server::bind(config).await?;
+fn log_start(enrolment: &ActiveEnrollment, address: SocketAddr) {
     info!(
         agent = %enrolment.agent_id,
         region = enrolment.region,
-        listen = %listener.local_addr()?,
+        listen = %address,
         version = env!("CARGO_PKG_VERSION"),
         "agent starts"
     );
-    Ok(listener)
 }
 
 /// Sends the cached assignment set to the engine, so that a restarted agent works without the

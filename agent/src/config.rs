@@ -5,10 +5,12 @@
 //! document it in the packaged `agent.toml`.
 
 mod egress;
+mod enrollment;
 mod link;
 mod variables;
 
 pub use egress::{Egress, PortSpec};
+pub use enrollment::{EnrollmentSettings, TokenSettingError};
 pub use link::{Link, ProxyVariables, Transport};
 
 use hyperverge_platform::{config_file, environment};
@@ -42,6 +44,7 @@ pub enum ConfigError {
 pub struct Config {
     /// Directory for the key, the enrolment, the spool and the cached assignments.
     pub state_dir: PathBuf,
+    pub enrollment: EnrollmentSettings,
     pub server: Server,
     pub egress: Egress,
     pub link: Link,
@@ -123,6 +126,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             state_dir: PathBuf::from("/var/lib/hyperverge-agent"),
+            enrollment: EnrollmentSettings::default(),
             server: Server { listen: "127.0.0.1:4001".to_owned() },
             egress: Egress::default(),
             link: Link::default(),

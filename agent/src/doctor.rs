@@ -51,10 +51,7 @@ pub async fn diagnose(config: &Config) -> Vec<Finding> {
     let key = match AgentKey::load(&config.state_dir) {
         Ok(Some(key)) => key,
         Ok(None) => {
-            findings.push(fail(
-                "key",
-                "no agent key found; run `hyperverge-agent enroll TOKEN` to enrol this host",
-            ));
+            findings.push(fail("key", format!("no agent key found; {}", enrolment_advice(config))));
             return findings;
         }
         Err(error) => {
@@ -67,10 +64,7 @@ pub async fn diagnose(config: &Config) -> Vec<Finding> {
     let enrolment = match identity::load_enrollment(&config.state_dir, &key) {
         Ok(Some(enrolment)) => enrolment,
         Ok(None) => {
-            findings.push(fail(
-                "token",
-                "not enrolled; create an enrolment token and run `hyperverge-agent enroll TOKEN`",
-            ));
+            findings.push(fail("token", format!("not enrolled; {}", enrolment_advice(config))));
             return findings;
         }
         Err(error) => {
@@ -83,6 +77,17 @@ pub async fn diagnose(config: &Config) -> Vec<Finding> {
     findings.extend(network::diagnose(config, key, &enrolment).await);
     findings.push(check_clock_skew(&config.state_dir));
     findings
+}
+
+fn enrolment_advice(config: &Config) -> String {
+    match config.enrollment.read_token() {
+        Ok(None) => "run `hyperverge-agent enroll TOKEN` to enrol this host".to_owned(),
+        Ok(Some(token)) => format!(
+            "`hyperverge-agent run` enrols this host in region {}, and logs the cause if it can't",
+            token.region
+        ),
+        Err(error) => format_error_chain(&error),
+    }
 }
 
 fn check_disk(state_dir: &Path) -> Finding {

@@ -24,8 +24,9 @@ pub fn replace_with(
 ) -> io::Result<()> {
     let _guard = WRITE_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     let temp_path = path.with_extension("new");
-    let mut file =
-        OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
+    // Never reuse a leftover file, because it would keep its owner and permissions.
+    std::fs::remove_file(&temp_path).ok();
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temp_path)?;
     write(&mut file)?;
     file.sync_all()?;
     std::fs::rename(&temp_path, path)?;
@@ -41,16 +42,20 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a directory that only its owner can access, or tightens an existing directory's
-/// permissions.
+/// permissions. A volume that belongs to another user can't be tightened, but everything that the
+/// agent creates in it is private.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     }
     let mode = path.metadata()?.permissions().mode();
-    if mode & 0o077 != 0 {
-        std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o700))?;
+    if mode & 0o077 == 0 {
+        return Ok(());
     }
-    Ok(())
+    match std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o700)) {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+        result => result,
+    }
 }
 
 /// Reads a file, returning `None` if it doesn't exist. Fails if it is larger than `limit` bytes.

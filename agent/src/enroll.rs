@@ -1,5 +1,5 @@
-//! The `enroll` command, which generates the agent's key, registers it with the control plane and
-//! saves the enrolment.
+//! Generates the agent's key, registers it with the control plane and saves the enrolment. The
+//! `enroll` command makes one attempt, while `run` keeps trying.
 //!
 //! Every step is safe to retry. The key is saved before it is sent. The spool, which holds the
 //! agent's sequence numbers, is created before the enrolment is saved. Registering a known key
@@ -12,13 +12,20 @@ use crate::key::AgentKey;
 use crate::link::connect::{ConnectError, Connector};
 use crate::link::frames::LinkIoError;
 use crate::link::request::{describe_rejection, send_request};
+use crate::link::task::BACKOFF;
 use crate::spool::{self, SpoolError};
+use crate::status::Status;
 use crate::{clock, host_name};
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
+use hyperverge_agent_core::routes::{Routes, Stall};
 use hyperverge_protocol::identity::{AgentId, fingerprint};
 use hyperverge_protocol::token::{EnrollmentToken, TokenError};
-use hyperverge_protocol::wire::{EnrollRequest, StandingRequest, agent_frame};
+use hyperverge_protocol::wire::{
+    EnrollRequest, Enrolled, Refusal, RefusalCode, StandingRequest, agent_frame,
+};
+use std::path::Path;
+use tracing::warn;
 
 /// An error enrolling the agent.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +44,8 @@ pub enum EnrollError {
     Link(#[from] LinkIoError),
     #[error("the control plane rejected the enrolment: {0}")]
     Rejected(String),
+    #[error("the control plane is temporarily unable to enrol agents: {0}")]
+    Unavailable(String),
     #[error(
         "the control plane does not recognise this agent's rotated key; delete the contents of \
          {0} and enrol again with a new token"
@@ -47,6 +56,20 @@ pub enum EnrollError {
          or remove {0}"
     )]
     EnrolledElsewhere(std::path::PathBuf),
+}
+
+impl EnrollError {
+    /// Returns `true` if a later attempt with the same token may succeed.
+    fn is_transient(&self) -> bool {
+        match self {
+            Self::Connect(_) | Self::Link(_) | Self::Unavailable(_) => true,
+            // An address that didn't respond may still lead to the right control plane.
+            Self::PinMismatch(ConnectError::Multiple(errors)) => {
+                !errors.iter().all(ConnectError::has_pin_mismatch)
+            }
+            _ => false,
+        }
+    }
 }
 
 impl From<ConnectError> for EnrollError {
@@ -70,57 +93,115 @@ pub fn is_enrolled(config: &Config) -> Result<bool, EnrollError> {
 
 /// Enrols this host with `token`.
 pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError> {
-    let token = EnrollmentToken::parse(token)?;
-    let key = AgentKey::load_or_create(&config.state_dir)?;
-    let existing_enrolment = identity::load_enrollment(&config.state_dir, &key)?;
-    let AgentKey { agent_id, signing_key } = key;
-    let is_rotated = agent_id != fingerprint(&signing_key);
-    let routes = KnownAddresses::from_token(&token).routes(agent_id, config.link.transport);
-    let connector = Connector {
-        key: signing_key,
-        pinned_keys: pinned_keys(&token),
-        settings: config.link.clone(),
-        ca_file: config.tls.ca_file.clone(),
-    };
-    let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
+    Enroller::new(config, EnrollmentToken::parse(token)?)?.attempt().await
+}
 
-    let matches_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
-    // If the keys differ, the token is only for the same control plane if that control plane
-    // recognises this agent.
-    let has_different_keys = existing_enrolment
-        .is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
-    let status_request = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
-    // Registering an unknown rotated key would create a second agent with a different ID.
-    if (has_different_keys || is_rotated)
-        && send_request(connect().await?, status_request).await?.is_err()
-    {
-        let error = if is_rotated {
-            EnrollError::UnknownRotatedKey
-        } else {
-            EnrollError::EnrolledElsewhere
+/// Enrols this host with one token, remembering between attempts which addresses have failed.
+pub(crate) struct Enroller<'a> {
+    state_dir: &'a Path,
+    token: EnrollmentToken,
+    key: AgentKey,
+    connector: Connector,
+    routes: Routes,
+}
+
+impl<'a> Enroller<'a> {
+    /// Creates the state directory and the agent's key, unless they exist.
+    pub(crate) fn new(config: &'a Config, token: EnrollmentToken) -> Result<Self, EnrollError> {
+        let key = AgentKey::load_or_create(&config.state_dir)?;
+        let routes = KnownAddresses::from_token(&token).routes(key.agent_id, config.link.transport);
+        let connector = Connector {
+            key: key.signing_key.clone(),
+            pinned_keys: pinned_keys(&token),
+            settings: config.link.clone(),
+            ca_file: config.tls.ca_file.clone(),
         };
-        return Err(error(config.state_dir.clone()));
+        Ok(Self { state_dir: &config.state_dir, token, key, connector, routes })
     }
 
-    spool::create(&config.state_dir)?;
-    let link = connect().await?;
-    let request = EnrollRequest {
-        token_secret: Bytes::copy_from_slice(&token.secret()?),
-        host_name: host_name(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-    };
-    let enrolment =
-        send_request(link, agent_frame::Body::Enroll(request)).await?.map_err(|rejection| {
-            let code = rejection.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
-            EnrollError::Rejected(format!(
-                "{} ({code})",
-                describe_rejection(rejection.code(), &rejection.message)
-            ))
-        })?;
+    /// Retries for as long as the control plane is unavailable, and shows the reason in `status`.
+    pub(crate) async fn run(mut self, status: &Status) -> Result<Outcome, EnrollError> {
+        let mut failures = 0;
+        loop {
+            let error = match self.attempt().await {
+                Err(error) if error.is_transient() => format!("{:#}", anyhow::Error::new(error)),
+                result => return result,
+            };
+            warn!(error, "cannot enrol yet; will retry");
+            status.link().last_error = Some(format!("not enrolled yet: {error}"));
 
-    let region = enrolment.region;
-    Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;
-    Ok(Outcome { agent_id, region })
+            let delay = BACKOFF.delay(failures, &mut clock::rng());
+            tokio::time::sleep(delay).await;
+            failures = failures.saturating_add(1);
+        }
+    }
+
+    async fn attempt(&mut self) -> Result<Outcome, EnrollError> {
+        self.ensure_same_control_plane().await?;
+
+        spool::create(self.state_dir)?;
+        let request = EnrollRequest {
+            token_secret: Bytes::copy_from_slice(&self.token.secret()?),
+            host_name: host_name(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+        };
+        let response = self.send(agent_frame::Body::Enroll(request)).await?;
+        let Enrolled { region, .. } =
+            response.map_err(|rejection| EnrollError::Rejected(describe_with_code(&rejection)))?;
+
+        let agent_id = self.key.agent_id;
+        Enrollment::new(&self.token, region.clone(), agent_id).save(self.state_dir)?;
+        Ok(Outcome { agent_id, region })
+    }
+
+    /// Fails if this host has an identity that the token's control plane can't take over.
+    async fn ensure_same_control_plane(&mut self) -> Result<(), EnrollError> {
+        let matches_token = |key: &VerifyingKey| hex::encode(key) == self.token.assignment_key;
+        // If the keys differ, the token is only for the same control plane if that control plane
+        // recognises this agent.
+        let has_different_keys = identity::load_enrollment(self.state_dir, &self.key)?
+            .is_some_and(|enrolment| !enrolment.assignment_keys.iter().any(matches_token));
+        // Registering an unknown rotated key would create a second agent with a different ID.
+        let is_rotated = self.key.agent_id != fingerprint(&self.key.signing_key);
+        if !has_different_keys && !is_rotated {
+            return Ok(());
+        }
+
+        let request = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
+        match self.send(request).await? {
+            Ok(_) => Ok(()),
+            Err(_) if is_rotated => Err(EnrollError::UnknownRotatedKey(self.state_dir.to_owned())),
+            Err(_) => Err(EnrollError::EnrolledElsewhere(self.state_dir.to_owned())),
+        }
+    }
+
+    /// Sends a request to the first address that connects. If that gateway can't handle the
+    /// request, the next attempt prefers the token's other addresses.
+    async fn send(
+        &mut self,
+        request: agent_frame::Body,
+    ) -> Result<Result<Enrolled, Refusal>, EnrollError> {
+        let link = self.connector.connect(self.routes.attempts(clock::boot_ms()), None).await?;
+        let route = link.route.clone();
+        self.routes.handle_connected(clock::boot_ms());
+
+        let error = match send_request(link, request).await {
+            Ok(Err(rejection))
+                if matches!(rejection.code(), RefusalCode::Busy | RefusalCode::Internal) =>
+            {
+                EnrollError::Unavailable(describe_with_code(&rejection))
+            }
+            Ok(response) => return Ok(response),
+            Err(error) => error.into(),
+        };
+        self.routes.handle_stalled(&route, Stall::Silent, clock::boot_ms());
+        Err(error)
+    }
+}
+
+fn describe_with_code(rejection: &Refusal) -> String {
+    let code = rejection.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
+    format!("{} ({code})", describe_rejection(rejection.code(), &rejection.message))
 }
 
 /// Decodes the control plane's TLS public keys from the token. They were already validated when the

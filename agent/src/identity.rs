@@ -22,7 +22,7 @@ pub const NOT_ENROLLED: &str =
 /// An error loading or saving the agent's key or enrolment.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    #[error("cannot read or write {path}")]
+    #[error("UID {} cannot read or write {path}", rustix::process::geteuid().as_raw())]
     File { path: PathBuf, source: io::Error },
     #[error("{path} does not contain an ed25519 key in PKCS#8 PEM format")]
     InvalidKey { path: PathBuf },

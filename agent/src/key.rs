@@ -8,12 +8,16 @@ use crate::{clock, durable, limits};
 use ed25519_dalek::SigningKey;
 use ed25519_dalek::pkcs8::{DecodePrivateKey, EncodePrivateKey, spki::der::pem::LineEnding};
 use hyperverge_protocol::identity::{AgentId, fingerprint};
+use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
+use tracing::warn;
 
-const KEY_FILE: &str = "agent.key";
+pub(crate) const KEY_FILE: &str = "agent.key";
 const NEXT_KEY_FILE: &str = "agent-next.key";
 const ID_PREFIX: &str = "Agent: ";
+/// The mode that Kubernetes gives a private file whenever it mounts a volume with `fsGroup`.
+const FS_GROUP_MODE: u32 = 0o660;
 
 /// An agent's ID and private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +77,8 @@ impl AgentKey {
             format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem)
         };
         durable::replace(path, text.as_bytes()).map_err(file_error(path))?;
+        // Some network shares ignore the requested mode. Find out before a token is spent.
+        ensure_private(path)?;
         Ok(self)
     }
 }
@@ -80,12 +86,23 @@ impl AgentKey {
 fn read(path: &Path) -> Result<Option<AgentKey>, IdentityError> {
     let bytes = durable::read(path, limits::MAX_STATE_FILE_BYTES).map_err(file_error(path))?;
     let Some(bytes) = bytes else { return Ok(None) };
-    let mode = path.metadata().map_err(file_error(path))?.permissions().mode();
-    if mode & 0o077 != 0 {
-        return Err(IdentityError::InsecurePermissions { path: path.to_owned() });
-    }
+    ensure_private(path)?;
     let key = std::str::from_utf8(&bytes).ok().and_then(parse);
     key.map(Some).ok_or_else(|| IdentityError::InvalidKey { path: path.to_owned() })
+}
+
+/// Fails if other users can access the key, after undoing the effect of `fsGroup`.
+fn ensure_private(path: &Path) -> Result<(), IdentityError> {
+    let mode = || path.metadata().map(|file| file.permissions().mode()).map_err(file_error(path));
+    if mode()? & 0o777 == FS_GROUP_MODE
+        && std::fs::set_permissions(path, Permissions::from_mode(0o600)).is_ok()
+    {
+        warn!(path = %path.display(), "removed the group's access to the agent's key");
+    }
+    if mode()? & 0o077 != 0 {
+        return Err(IdentityError::InsecurePermissions { path: path.to_owned() });
+    }
+    Ok(())
 }
 
 fn parse(text: &str) -> Option<AgentKey> {
@@ -113,7 +130,7 @@ mod tests {
         let file = state.join(KEY_FILE);
         let pem = std::fs::read_to_string(&file).expect("readable");
         assert!(pem.starts_with("-----BEGIN PRIVATE KEY-----"));
-        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).expect("set");
+        std::fs::set_permissions(&file, Permissions::from_mode(0o644)).expect("set");
         assert!(matches!(AgentKey::load(&state), Err(IdentityError::InsecurePermissions { .. })));
     }
 

@@ -40,10 +40,11 @@ pub mod runner;
 pub mod server;
 mod sockets;
 pub mod spool;
+mod startup;
 pub mod status;
 
 /// Returns this machine's hostname, or an empty string if none is set.
 pub fn host_name() -> String {
-    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let name = hyperverge_platform::os::host_name();
     name.chars().take(hyperverge_protocol::limits::MAX_SHORT_TEXT_BYTES / 4).collect()
 }

@@ -8,7 +8,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_agent::config::{Config, DEFAULT_FILE};
 use hyperverge_agent::prober::RealProber;
 use hyperverge_agent::status::StatusReport;
-use hyperverge_agent::{allow, app, doctor, enroll, limits, logging, rotate_key, server};
+use hyperverge_agent::{allow, app, doctor, enroll, identity, limits, logging, rotate_key, server};
 use hyperverge_protocol::identity::fingerprint;
 use std::io::Write;
 use std::path::PathBuf;
@@ -49,7 +49,8 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run checks and report results until stopped.
+    /// Run checks and report results until stopped. A new host first enrols with the token in
+    /// HYPERVERGE_ENROLLMENT__TOKEN or HYPERVERGE_ENROLLMENT__TOKEN_FILE.
     Run,
     /// Enrol this host with a control plane.
     #[command(visible_alias = "enrol", after_help = ENROLL_EXAMPLES)]
@@ -168,6 +169,9 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
 
 fn check_config(config: &Config) -> anyhow::Result<ExitCode> {
     RealProber::new(config)?;
+    if matches!(identity::load(&config.state_dir), Ok(None)) {
+        config.enrollment.read_token()?;
+    }
     for warning in &config.warnings {
         writeln!(std::io::stderr(), "warning: {warning}")?;
     }

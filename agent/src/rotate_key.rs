@@ -5,7 +5,7 @@
 //! retried after a failure at any step. A running agent loads the new key when its session ends.
 
 use crate::config::Config;
-use crate::key::AgentKey;
+use crate::key::{AgentKey, KEY_FILE};
 use crate::link::connect::Connector;
 use crate::link::request::{describe_rejection, send_request};
 use crate::{clock, identity};
@@ -20,10 +20,11 @@ use std::os::unix::fs::MetadataExt;
 pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
     let state_dir = &config.state_dir;
     let (key, enrollment) = identity::load(state_dir)?.context(identity::NOT_ENROLLED)?;
+    let key_file = state_dir.join(KEY_FILE);
     ensure!(
-        state_dir.metadata()?.uid() == rustix::process::geteuid().as_raw(),
+        key_file.metadata()?.uid() == rustix::process::geteuid().as_raw(),
         "run this command as the owner of {}, so that the agent can read its new key",
-        state_dir.display()
+        key_file.display()
     );
 
     let routes = enrollment.addresses.routes(key.agent_id, config.link.transport);

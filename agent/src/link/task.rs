@@ -25,7 +25,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-const BACKOFF: Backoff =
+pub(crate) const BACKOFF: Backoff =
     Backoff { first: limits::INITIAL_RECONNECT_DELAY, cap: limits::MAX_RECONNECT_DELAY };
 
 /// The link task's configuration and shared dependencies.
