@@ -54,8 +54,10 @@ pub fn serve(
         // the process.
         let _sigxfsz_handler = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
 
-        let open_result = database::open(config.settings.database.url.expose(), &stop).await;
-        let Some(store) = open_result.context("database.url")? else { return Ok(()) };
+        let Some(store) = stop.run_until_cancelled(database::open(&config.settings)).await else {
+            return Ok(());
+        };
+        let store = store.context("database.url")?;
         store.set_credentials_source(database::url_source(config.source.clone()));
 
         let mut app = App::start(config, store, &roles, sighup).await?;

@@ -60,6 +60,10 @@ pub const BACKUP_POLL_INTERVAL: Duration = Duration::from_secs(15);
 pub const BACKUP_LEASE: TimeDelta = TimeDelta::from_mins(1);
 /// Free disk space that a backup needs in addition to its data.
 pub const BACKUP_HEADROOM_BYTES: u64 = 1024 * 1024;
+/// How long to wait for another process to back up and migrate the SQLite database.
+pub const UPGRADE_LOCK_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// How often a waiting process checks whether that migration has finished.
+pub const UPGRADE_LOCK_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum number of unsent notifications that `restore` lists individually.
 pub const MAX_UNSENT_LISTED: i64 = 200;
 /// How long to wait for PostgreSQL to close the sessions of a control plane that has exited.

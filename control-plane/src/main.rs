@@ -291,7 +291,7 @@ async fn run_organisation_command(command: OrganisationCommand) -> anyhow::Resul
     let OrganisationCommand::Create { source, name, owner_email } = command;
     let settings = load_settings(&source)?;
     let (password, is_generated) = read_or_generate_password()?;
-    let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
+    let store = backup::open_store(&settings).await.context("database.url")?;
     let id = tenants::create(&store, &name, &owner_email, password.clone()).await?;
     store.close().await;
 
@@ -311,7 +311,7 @@ async fn open_existing_store(settings: &Settings) -> anyhow::Result<Store> {
             file.display()
         );
     }
-    Store::open(settings.database.url.expose()).await.context("database.url")
+    backup::open_store(settings).await.context("database.url")
 }
 
 /// Reads a password from standard input, or generates one in a terminal. Also returns whether the

@@ -1,25 +1,23 @@
 //! Opens the database at startup, allowing for PostgreSQL starting after the control plane.
 
+use crate::backup::upgrade::{Reporter, open_store_at};
 use crate::limits::DATABASE_CONNECT_BACKOFF;
-use hyperverge_control_base::settings::{ConfigLoader, LoadedSettings};
+use hyperverge_control_base::settings::{ConfigLoader, LoadedSettings, Settings};
 use hyperverge_control_services::secrets::read_settings;
 use hyperverge_control_store::{Store, StoreError, UrlSource};
 use hyperverge_logging::warn;
 use std::sync::Arc;
-use tokio_util::sync::CancellationToken;
 
-/// Opens the database, retrying until a server is reachable. Returns `None` if `stop` is cancelled
-/// first.
-pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<Store>, StoreError> {
+/// Opens the database, retrying until a server is reachable. This is safe to cancel, because the
+/// backup and the migration are both atomic.
+pub(super) async fn open(settings: &Settings) -> Result<Store, StoreError> {
     let mut backoff = DATABASE_CONNECT_BACKOFF.0;
     loop {
-        match Store::open(url).await {
+        match open_store_at(settings.database.url.expose(), settings, Reporter::Log).await {
             Err(StoreError::NoWritableServer(why)) => warn!(why, "waiting for the database"),
-            result => return result.map(Some),
+            result => return result,
         }
-        if stop.run_until_cancelled(tokio::time::sleep(backoff)).await.is_none() {
-            return Ok(None);
-        }
+        tokio::time::sleep(backoff).await;
         backoff = (2 * backoff).min(DATABASE_CONNECT_BACKOFF.1);
     }
 }

@@ -7,6 +7,7 @@
 use super::fingerprints::{self, StoredKey};
 use super::keys::EncryptedKeys;
 use super::manifest::{self, BackupContents, BackupManifest};
+use super::pending::PendingBackup;
 use super::{BackupError, Passphrase, database_error, files, io_error, postgres};
 use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::clock;
@@ -15,10 +16,9 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_platform::directories;
 use rustix::fs::{Access, access};
 use sqlx::Connection;
-use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
+use std::fs::{self, File};
 use std::io::Write;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use uuid::Uuid;
 
 /// Describes the backup written by [`create`].
@@ -164,65 +164,4 @@ fn ensure_keys_match(keys: &Keys, stored_keys: &[StoredKey]) -> Result<(), Backu
     let mismatched_kind =
         fingerprints::find_missing(keys, stored_keys).or(KeyKind::ALL.into_iter().find(is_unknown));
     mismatched_kind.map_or(Ok(()), |kind| Err(BackupError::KeyMismatch(kind.name())))
-}
-
-/// A backup file that is still being written. Dropping it deletes the file, which is only left
-/// behind if the process is killed.
-struct PendingBackup {
-    temp_path: PathBuf,
-    final_path: PathBuf,
-    /// Holds a file lock, so that two backups can't write to the same file.
-    handle: File,
-    finished: bool,
-}
-
-impl PendingBackup {
-    fn create(final_path: &Path) -> Result<Self, BackupError> {
-        let temp_path = files::with_suffix(final_path, ".incomplete");
-        let mut options = OpenOptions::new();
-        let options = options.write(true).create(true).truncate(false).mode(0o600);
-        let handle = options.open(&temp_path).map_err(io_error(&temp_path))?;
-        handle.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => BackupError::ConcurrentBackup(final_path.to_owned()),
-            TryLockError::Error(source) => BackupError::Io { path: temp_path.clone(), source },
-        })?;
-
-        // Another backup may have finished and renamed the file between `open` and `try_lock`.
-        let same_inode = |on_disk: Metadata, opened: Metadata| on_disk.ino() == opened.ino();
-        let is_same_file = fs::metadata(&temp_path)
-            .and_then(|on_disk| Ok(same_inode(on_disk, handle.metadata()?)));
-        if !is_same_file.unwrap_or(false) {
-            return Err(BackupError::ConcurrentBackup(final_path.to_owned()));
-        }
-
-        let pending_backup =
-            Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
-        // Discard any data left by an interrupted backup.
-        fs::remove_file(files::with_suffix(&pending_backup.temp_path, "-journal")).ok();
-        pending_backup.handle.set_len(0).map_err(io_error(&pending_backup.temp_path))?;
-        Ok(pending_backup)
-    }
-
-    /// Syncs the file and gives it its final name.
-    fn finish(mut self, overwrite: bool) -> Result<u64, BackupError> {
-        self.handle.sync_all().map_err(io_error(&self.temp_path))?;
-        let bytes = self.handle.metadata().map_err(io_error(&self.temp_path))?.len();
-        if !overwrite && self.final_path.exists() {
-            return Err(BackupError::AlreadyExists(self.final_path.clone()));
-        }
-        fs::rename(&self.temp_path, &self.final_path).map_err(io_error(&self.final_path))?;
-        self.finished = true;
-        files::sync_parent(&self.final_path)?;
-        Ok(bytes)
-    }
-}
-
-impl Drop for PendingBackup {
-    fn drop(&mut self) {
-        if !self.finished {
-            // Errors can be ignored, because the file name marks any leftover as incomplete.
-            fs::remove_file(&self.temp_path).ok();
-            fs::remove_file(files::with_suffix(&self.temp_path, "-journal")).ok();
-        }
-    }
 }

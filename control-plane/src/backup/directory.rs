@@ -1,6 +1,7 @@
 //! Manages the directory of scheduled backups. Files with other names are never touched.
 
 use super::create::{create, database_size};
+use super::pending::LOCK_SUFFIX;
 use super::{BackupError, CreatedBackup, Passphrase, files, io_error};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
@@ -14,7 +15,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-const INCOMPLETE_SUFFIXES: [&str; 2] = [".incomplete", ".incomplete-journal"];
+const INCOMPLETE_SUFFIXES: [&str; 3] = [".incomplete", ".incomplete-journal", LOCK_SUFFIX];
 
 /// The latest backup in the directory.
 pub(super) struct LatestBackup {
@@ -66,7 +67,10 @@ pub(super) async fn back_up_if_due(
 }
 
 /// Fails if `dir` is on the database's disk, and a backup would leave the database too little space.
-async fn ensure_database_reserve(database: &Path, dir: &Path) -> Result<(), BackupError> {
+pub(super) async fn ensure_database_reserve(
+    database: &Path,
+    dir: &Path,
+) -> Result<(), BackupError> {
     let disk = |path: &Path| statvfs(path).map_err(|error| io_error(path)(error.into()));
     let device = |path: &Path| fs::metadata(path).map(|file| file.dev()).map_err(io_error(path));
     let backup_disk = disk(dir)?;

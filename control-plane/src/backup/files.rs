@@ -38,17 +38,14 @@ pub(super) fn sync_parent(path: &Path) -> Result<(), BackupError> {
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(io_error(dir))
 }
 
-/// Locks the parent directory until the returned handle is dropped. Fails if another restore holds
-/// the lock.
+/// Locks the parent directory until the returned handle is dropped. Fails if a restore or upgrade
+/// holds the lock.
 pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
     let dir = parent_dir(path);
     let handle = File::open(dir).map_err(io_error(dir))?;
     match handle.try_lock() {
         Ok(()) => Ok(handle),
-        Err(TryLockError::WouldBlock) => Err(BackupError::Rejected(format!(
-            "another restore is already running in {}",
-            dir.display()
-        ))),
+        Err(TryLockError::WouldBlock) => Err(BackupError::DirectoryLocked(dir.to_owned())),
         Err(TryLockError::Error(source)) => Err(io_error(dir)(source)),
     }
 }

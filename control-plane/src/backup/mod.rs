@@ -13,6 +13,8 @@
 //! | `manifest` | Reads and writes the `hyperverge_backup` table |
 //! | `fingerprints` | Determines which keys a database needs |
 //! | `create` | `backup`: writes the backup file |
+//! | `pending` | Locks an incomplete backup, and renames it when it is complete |
+//! | `upgrade` | Takes a backup before a SQLite database is migrated |
 //! | `record` | Records the time of a manual backup |
 //! | `schedule` | Runs scheduled backups, and alerts about them |
 //! | `directory` | Names and prunes scheduled backups, and protects the database's disk |
@@ -36,6 +38,7 @@ mod manifest;
 mod migrate;
 pub(crate) mod other_sessions;
 mod passphrase;
+mod pending;
 mod post_restore;
 mod postgres;
 mod record;
@@ -43,6 +46,7 @@ mod reencrypt_report;
 mod restore;
 mod rotate;
 pub(crate) mod schedule;
+pub(crate) mod upgrade;
 mod vacuum;
 
 pub use create::{CreatedBackup, create, stream};
@@ -53,6 +57,7 @@ pub use post_restore::{CleanupSummary, UnsentMessage, clean_up_after_restore};
 pub use reencrypt_report::{ReencryptReport, SecretKind, UnreadableSecret};
 pub use restore::{RestoreOutcome, restore};
 pub use rotate::{RotationOutcome, rotate_wrapping_key};
+pub use upgrade::open_store;
 pub use vacuum::vacuum;
 
 use hyperverge_control_base::keys::KeyFileError;
@@ -76,6 +81,8 @@ pub enum BackupError {
     AlreadyExists(PathBuf),
     #[error("another backup is already writing to {}", .0.display())]
     ConcurrentBackup(PathBuf),
+    #[error("an upgrade or another restore is already running in {}", .0.display())]
+    DirectoryLocked(PathBuf),
     #[error(
         "not enough disk space: the backup needs about {} MiB, but {} has {} MiB free",
         .needed >> 20, .dir.display(), .free >> 20

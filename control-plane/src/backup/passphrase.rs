@@ -90,7 +90,7 @@ impl Passphrase {
         Ok(passphrase)
     }
 
-    fn from_file(path: &Path) -> Result<Self, PassphraseError> {
+    pub(super) fn from_file(path: &Path) -> Result<Self, PassphraseError> {
         let result = File::open(path).and_then(|file| read_first_line(io::BufReader::new(file)));
         Self::new(
             &result

@@ -9,11 +9,12 @@ use super::files::{create_parent_dirs, inherit_owner, sqlite_file};
 use super::other_sessions::{
     SqliteLockProbe, ensure_no_other_sessions, ensure_not_in_use, with_application_name,
 };
+use super::upgrade::{Reporter, open_store_at};
 use super::{BackupError, ReencryptReport};
 use crate::startup::known_keys;
 use hyperverge_control_base::keys::{self, KeyKind, OnMissingKey, StagedWrappingKey};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_store::{Dialect, Store, Tx, key_fingerprints, params, sealing};
+use hyperverge_control_store::{Dialect, Tx, key_fingerprints, params, sealing};
 use std::path::PathBuf;
 
 /// The result of a successful [`rotate_wrapping_key`].
@@ -35,7 +36,8 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<RotationOutcome,
     let file = sqlite_file(settings.database.url.expose());
     let lock_probe =
         file.filter(|file| file.exists()).map(|file| SqliteLockProbe::open(&file)).transpose()?;
-    let store = Store::open(&with_application_name(settings.database.url.expose())).await?;
+    let url = with_application_name(settings.database.url.expose());
+    let store = open_store_at(&url, settings, Reporter::Stderr).await?;
 
     let keys = keys::load(settings, false, OnMissingKey::Fail).map_err(|error| to_error(&error))?;
     let keys = if settings.keys.wrapping.is_empty() {

@@ -3,7 +3,7 @@
 use super::other_sessions::ensure_not_in_use;
 use anyhow::{Context, bail, ensure};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_store::{Store, sealing};
+use hyperverge_control_store::sealing;
 
 const UNFINISHED_UPGRADE_NOTE: &str = "\
     The upgrade hasn't finished removing plain-text secrets from stored data. Start the control \
@@ -21,7 +21,7 @@ pub async fn vacuum(settings: &Settings) -> anyhow::Result<String> {
     );
     ensure_not_in_use(settings).await?;
 
-    let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
+    let store = super::open_store(settings).await.context("database.url")?;
     let result = store.vacuum(i64::MAX).await;
     let is_upgrading = sealing::has_pending_tasks(&store).await;
     store.close().await;

@@ -82,7 +82,14 @@ impl KeysCommand {
             crate::backup::other_sessions::ensure_not_in_use(&settings).await?;
         }
 
-        let store = Store::open(url).await.context("database.url")?;
+        let is_read_only = matches!(self, Self::List { .. } | Self::Reset { yes: false, .. });
+        let store = if is_read_only {
+            Store::open_without_migrating(url).await
+        } else {
+            crate::backup::open_store(&settings).await
+        };
+        let store = store.context("database.url")?;
+
         let lines = match self {
             Self::List { .. } => list::list(&store).await,
             Self::Rotate { key, .. } => rotate::rotate(&store, &settings, key).await,
@@ -90,7 +97,13 @@ impl KeysCommand {
             Self::Reset { yes, .. } => reset::reset(&store, &settings, yes).await,
         };
         store.close().await;
-        Ok(lines?.join("\n") + "\n")
+        match lines {
+            Err(error) if is_read_only && error.is::<StoreError>() => Err(error.context(
+                "failed to read the database (after an upgrade, start the control plane first, \
+                 because this command doesn't migrate it)",
+            )),
+            lines => Ok(lines?.join("\n") + "\n"),
+        }
     }
 }
 

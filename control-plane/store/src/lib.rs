@@ -132,6 +132,8 @@ pub use error::StoreError;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::time::Timestamp;
+use migrator::Migrations;
+pub use migrator::outdated_sqlite_version;
 pub use postgres::RESET_SEARCH_PATH;
 pub use postgres::discovery::{DiscoveryError, find_writable as writable_postgres};
 pub use postgres::servers::UrlSource;
@@ -256,11 +258,24 @@ impl Store {
     /// `url` is either `sqlite:///path` or `postgres://…`. Given several comma-separated PostgreSQL
     /// URLs, the store uses the first server that accepts writes. `sqlite::memory:` is rejected.
     pub fn open(url: &str) -> LocalBoxFuture<'_, Result<Self, StoreError>> {
+        Self::open_with(url, Migrations::Apply)
+    }
+
+    /// Like [`Self::open`], but leaves the schema unchanged. Queries fail if they need a migration
+    /// that is still pending.
+    pub fn open_without_migrating(url: &str) -> LocalBoxFuture<'_, Result<Self, StoreError>> {
+        Self::open_with(url, Migrations::Skip)
+    }
+
+    fn open_with(
+        url: &str,
+        migrations: Migrations,
+    ) -> LocalBoxFuture<'_, Result<Self, StoreError>> {
         Box::pin(async move {
             let backend = if url.starts_with("sqlite:") {
-                Backend::Sqlite(sqlite::Database::open(url).await?)
+                Backend::Sqlite(sqlite::Database::open(url, migrations).await?)
             } else if url.starts_with("postgres:") || url.starts_with("postgresql:") {
-                Backend::Postgres(postgres::Database::open(url).await?)
+                Backend::Postgres(postgres::Database::open(url, migrations).await?)
             } else {
                 return Err(StoreError::InvalidUrl);
             };

@@ -19,7 +19,7 @@ pub use session::RESET_SEARCH_PATH;
 use super::tx::{Tx, TxKind};
 use super::tx_connection::TxConnection;
 use super::value::RowKind;
-use super::{Row, StoreError, Value};
+use super::{Migrations, Row, StoreError, Value};
 use crate::limits::{POSTGRES_STATEMENT_TIMEOUT, STATEMENTS_BEFORE_REPLANNING};
 use futures_util::TryStreamExt;
 use hyperverge_control_base::settings::postgres_urls;
@@ -51,12 +51,14 @@ pub(super) struct Transaction {
 }
 
 impl Database {
-    pub(super) async fn open(urls: &str) -> Result<Self, StoreError> {
+    pub(super) async fn open(urls: &str, pending: Migrations) -> Result<Self, StoreError> {
         const SELECT_UNFINISHED_COPY: &str =
             "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
         let options = postgres_urls::parse_servers(urls).map_err(StoreError::Open)?;
         let (servers, writable_server) = Servers::connect(options).await?;
-        migrations::run(&writable_server).await?;
+        if pending == Migrations::Apply {
+            migrations::run(&writable_server).await?;
+        }
 
         let database = Self { servers: Arc::new(servers) };
         let mut tx = database.begin_read_only().await?;

@@ -5,12 +5,13 @@
 //! opening the database.
 
 use crate::StoreError;
+use crate::migrator::outdated_sqlite_version;
 use crate::older::{ENCRYPTION_MIGRATION_VERSION, UpgradeWaiter};
 use rustix::process::{Flock, FlockType, fcntl_getlk};
-use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
-use sqlx::{ConnectOptions, Connection};
+use sqlx::sqlite::SqliteConnectOptions;
 use std::fs::File;
 use std::io;
+use std::path::Path;
 
 /// Describes another process that holds a lock on `file`, if any. `file` must be open for writing.
 pub fn find_lock_holder(file: &File) -> io::Result<Option<String>> {
@@ -27,7 +28,7 @@ pub(super) async fn wait_for_older_processes(
     let path = options.get_filename();
     let open_error = |error: io::Error| StoreError::Open(error.into());
     let mut waiter = UpgradeWaiter::new();
-    while path.exists() && predates_encryption(options).await? {
+    while predates_encryption(path).await? {
         let file = File::options().read(true).write(true).open(path).map_err(open_error)?;
         let Some(holder) = find_lock_holder(&file).map_err(open_error)? else { return Ok(()) };
         drop(file);
@@ -37,18 +38,7 @@ pub(super) async fn wait_for_older_processes(
 }
 
 /// Returns `true` if the database has a schema from before secrets were encrypted.
-async fn predates_encryption(options: &SqliteConnectOptions) -> Result<bool, StoreError> {
-    const COUNT_MIGRATION_TABLES: &str =
-        "SELECT COUNT(*) FROM sqlite_schema WHERE name = '_sqlx_migrations'";
-    const SELECT_VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
-
-    let options = options.clone().create_if_missing(false);
-    let mut connection: SqliteConnection = options.connect().await.map_err(StoreError::Open)?;
-    let tables: i64 = sqlx::query_scalar(COUNT_MIGRATION_TABLES).fetch_one(&mut connection).await?;
-    let version: i64 = match tables {
-        0 => 0,
-        _ => sqlx::query_scalar(SELECT_VERSION).fetch_one(&mut connection).await?,
-    };
-    connection.close().await?;
-    Ok((1..ENCRYPTION_MIGRATION_VERSION).contains(&version))
+async fn predates_encryption(file: &Path) -> Result<bool, StoreError> {
+    let version = outdated_sqlite_version(file).await.map_err(StoreError::Open)?;
+    Ok(version.is_some_and(|version| version < ENCRYPTION_MIGRATION_VERSION))
 }

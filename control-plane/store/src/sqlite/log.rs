@@ -75,6 +75,7 @@ impl Checkpointer {
 mod tests {
     use super::super::Database;
     use super::*;
+    use crate::Migrations;
     use crate::params;
     use std::time::Duration;
 
@@ -83,7 +84,9 @@ mod tests {
         const MARKER: &str = "written to the log first";
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("log.db");
-        let database = Database::open(&format!("sqlite://{}", file.display())).await.unwrap();
+        let database = Database::open(&format!("sqlite://{}", file.display()), Migrations::Apply)
+            .await
+            .unwrap();
         let is_checkpointed =
             || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARKER);
 
@@ -109,7 +112,7 @@ mod tests {
     async fn frequent_commits_do_not_cause_frequent_checkpoints() {
         let dir = tempfile::tempdir().unwrap();
         let url = format!("sqlite://{}/log.db", dir.path().display());
-        let checkpointer = Database::open(&url).await.unwrap().checkpointer;
+        let checkpointer = Database::open(&url, Migrations::Apply).await.unwrap().checkpointer;
         let started_at = clock::monotonic();
 
         checkpointer.checkpoint_if_idle(0).await.unwrap();

@@ -21,7 +21,7 @@ use self::log::Checkpointer;
 use super::tx::{Tx, TxKind};
 use super::tx_connection::TxConnection;
 use super::value::RowKind;
-use super::{Row, StoreError, Value, migrator};
+use super::{Migrations, Row, StoreError, Value, migrator};
 use crate::job_spool::JobSpool;
 use crate::limits::{SQLITE_MAX_WAL_PAGES, SQLITE_WRITE_LOCK_TIMEOUT};
 use futures_util::TryStreamExt;
@@ -66,12 +66,14 @@ pub(super) struct Transaction {
 }
 
 impl Database {
-    pub(super) async fn open(url: &str) -> Result<Self, StoreError> {
+    pub(super) async fn open(url: &str, migrations: Migrations) -> Result<Self, StoreError> {
         let options = SqliteConnectOptions::from_str(url)
             .map_err(StoreError::Open)?
             .create_if_missing(true)
             .journal_mode(SqliteJournalMode::Wal)
             .synchronous(SqliteSynchronous::Full)
+            // On macOS, a plain `fsync` doesn't survive a power cut. Other systems ignore this.
+            .pragma("fullfsync", "ON")
             .busy_timeout(BUSY_TIMEOUT)
             .statement_cache_capacity(STATEMENT_CACHE_SIZE)
             .row_buffer_size(ROW_BUFFER_SIZE)
@@ -82,6 +84,9 @@ impl Database {
             .foreign_keys(true);
         if url.contains(":memory:") {
             return Err(StoreError::InvalidUrl);
+        }
+        if migrations == Migrations::Skip {
+            return Self::connect(options.create_if_missing(false)).await;
         }
 
         file_locks::wait_for_older_processes(&options).await?;

@@ -1,0 +1,89 @@
+"""The backup before a migration, starting from the recorded database of version 0.5.0.
+
+The cases run in their own namespaces, because they mount a disk and the recording has channels.
+"""
+
+import fcntl
+import os
+import sqlite3
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from .case import REPO_ROOT, FleetCase
+
+RECORDING = REPO_ROOT / "testing/scenarios/released/format-5/sqlite.tar.gz"
+
+
+def schema_version(database: Path) -> int:
+    with closing(sqlite3.connect(database)) as connection:
+        return int(connection.execute("SELECT MAX(version) FROM _sqlx_migrations").fetchone()[0])
+
+
+@pytest.mark.namespace
+class UpgradeBackups(FleetCase):
+    def setUp(self) -> None:
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        super().setUp()
+        extract = ["tar", "-xf", RECORDING, "--strip-components=2", "./control-plane"]
+        subprocess.run(extract, cwd=self.directory, check=True)
+        self.database = self.directory / "control-plane.db"
+        self.released_schema = schema_version(self.database)
+        self.backup_dir = self.directory / "backups"
+        self.backup_dir.mkdir()
+
+    def only_backup(self) -> Path:
+        (backup,) = self.backup_dir.iterdir()
+        self.assertEqual(schema_version(backup), self.released_schema)
+        self.assertGreater(schema_version(self.database), self.released_schema)
+        return backup
+
+    def test_first_start_takes_a_backup_that_restores(self) -> None:
+        """With RELEASED_BIN set to the binaries of 0.5.0, those restore and serve the backup."""
+        (self.backup_dir / "before-upgrade-to-0.5.0.backup").touch()
+        for command in (["keys", "list"], ["keys", "reset"], ["check-config"]):
+            self.control_plane.run(*command)
+        self.assertEqual(schema_version(self.database), self.released_schema)
+
+        for _ in range(2):
+            self.control_plane.start_and_wait()
+            self.control_plane.shut_down()
+        backup = self.only_backup()
+
+        if released_dir := os.environ.get("RELEASED_BIN"):
+            self.control_plane.path = Path(released_dir) / self.control_plane.path.name
+        key_file = self.directory / "keys/wrapping.key"
+        self.control_plane.run("restore", "--replace", "--passphrase-file", key_file, backup)
+        self.control_plane.start_and_wait()
+
+    def test_concurrent_commands_take_one_backup_with_the_configured_passphrase(self) -> None:
+        self.control_plane.configure({"backup.passphrase": "a passphrase that is long enough"})
+        with ThreadPoolExecutor() as pool:
+            outputs = pool.map(
+                lambda kind: self.control_plane.run("keys", "rotate", kind), ["link", "session"]
+            )
+        self.assertEqual(sum("backed up" in output for output in outputs), 1)
+        self.control_plane.run("restore", "--replace", self.only_backup())
+
+    def test_upgrade_continues_without_room_for_a_backup(self) -> None:
+        mount = ["mount", "-t", "tmpfs", "-o", "size=1m", "none", self.backup_dir]
+        subprocess.run(mount, check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.backup_dir], check=True)
+
+        self.control_plane.start_and_wait()
+        self.control_plane.shut_down()
+        self.assertIn("without a backup: not enough disk space", self.control_plane.log.read_text())
+        self.assertEqual(list(self.backup_dir.iterdir()), [])
+
+    def test_backups_exclude_each_other_with_a_separate_lock_file(self) -> None:
+        self.control_plane.configure({"backup.passphrase": "a passphrase that is long enough"})
+        backup = self.backup_dir / "manual"
+        with backup.with_suffix(".write-lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assertIn("already writing", self.control_plane.run("backup", backup, code=1))
+
+        self.control_plane.run("backup", backup)
+        self.assertEqual(list(self.backup_dir.iterdir()), [backup])
