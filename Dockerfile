@@ -5,6 +5,9 @@
 #   hyperverge-agent            the agent
 #
 # With Podman, add `--format docker`, because the OCI format has no health checks.
+#
+# This file must work without Buildx, so it uses no BuildKit features, such as cache mounts. Docker's legacy builder
+# runs every stage above the target, which is why the agent's stages come first.
 
 ARG NODE_IMAGE=docker.io/library/node:24-bookworm-slim
 ARG RUST_IMAGE=docker.io/library/rust:1.95-bookworm
@@ -15,7 +18,7 @@ ARG BASE=scratch
 FROM ${NODE_IMAGE} AS console
 WORKDIR /src/control-plane/console
 COPY control-plane/console/package.json control-plane/console/package-lock.json ./
-RUN --mount=type=cache,target=/root/.npm npm ci --no-audit --no-fund
+RUN npm ci --no-audit --no-fund
 COPY docs /src/docs
 COPY control-plane/console ./
 RUN npm run build
@@ -28,34 +31,8 @@ COPY --from=console /src/control-plane/console/dist control-plane/console/dist
 # `dev` builds unoptimised binaries, which is faster.
 ARG HYPERVERGE_PACKAGE_PROFILE=release
 ENV HYPERVERGE_PACKAGE_PROFILE=${HYPERVERGE_PACKAGE_PROFILE} PREBUILT_CONSOLE=1 CARGO_INCREMENTAL=0
-# One lock covers both caches, because Podman 4.3 hangs after a step that locks two.
-# Cargo compares timestamps, so without `touch` it could reuse the cached build of another checkout.
-RUN --mount=type=cache,id=hyperverge-registry,target=/usr/local/cargo/registry \
-    --mount=type=cache,id=hyperverge-target,target=/src/target,sharing=locked \
-    find . -path ./target -prune -o -type f -exec touch {} + && \
-    cd "$(scripts/programs)" && \
+RUN cd "$(scripts/programs)" && \
     install -D -t /out/bin hyperverge hyperverge-agent hyperverge-control-plane
-
-
-FROM ${RUST_IMAGE} AS packaging-tools
-WORKDIR /src
-COPY Cargo.toml ./
-COPY scripts/set-up scripts/install-packages scripts/
-RUN scripts/set-up deb rpm
-
-
-FROM build AS packaging
-COPY --from=packaging-tools /src/.test/tools/bin /usr/local/bin
-# "amd64 arm64" also cross-compiles for the other architecture.
-ARG ARCHES=""
-RUN --mount=type=cache,id=hyperverge-registry,target=/usr/local/cargo/registry \
-    --mount=type=cache,id=hyperverge-target,target=/src/target,sharing=locked \
-    scripts/packages --agent-only ${ARCHES} && cp -r target/packages/agent /out/packages
-
-
-# The packages that the control plane serves to new hosts. `--build-context agent-packages=DIR` replaces them.
-FROM scratch AS agent-packages
-COPY --from=packaging /out/packages /
 
 
 # What `scratch` lacks: libraries, CA certificates and /tmp. There is no shell and no package manager.
@@ -66,11 +43,6 @@ RUN mkdir /rootfs && if [ "${BASE}" = scratch ]; then packaging/container/minima
 
 FROM build AS agent-root
 RUN packaging/container/install hyperverge-agent /out /rootfs
-
-FROM build AS control-plane-root
-COPY --from=agent-packages / /out/packages
-RUN packaging/container/install hyperverge-control-plane /out /rootfs/control-plane && \
-    packaging/container/install hyperverge /out /rootfs/one-host
 
 
 FROM ${BASE} AS runtime
@@ -89,6 +61,31 @@ HEALTHCHECK --interval=15s --timeout=5s --start-period=20s --retries=3 \
     CMD ["/usr/bin/hyperverge-agent", "healthcheck", "--config", "/etc/hyperverge/agent.toml"]
 ENTRYPOINT ["/usr/bin/hyperverge-agent"]
 CMD ["run", "--config", "/etc/hyperverge/agent.toml"]
+
+
+FROM ${RUST_IMAGE} AS packaging-tools
+WORKDIR /src
+COPY Cargo.toml ./
+COPY scripts/set-up scripts/install-packages scripts/
+RUN scripts/set-up deb rpm
+
+
+FROM build AS packaging
+COPY --from=packaging-tools /src/.test/tools/bin /usr/local/bin
+# "amd64 arm64" also cross-compiles for the other architecture.
+ARG ARCHES=""
+RUN scripts/packages --agent-only ${ARCHES} && cp -r target/packages/agent /out/packages
+
+
+# The packages that the control plane serves to new hosts. `--build-context agent-packages=DIR` replaces them.
+FROM scratch AS agent-packages
+COPY --from=packaging /out/packages /
+
+
+FROM build AS control-plane-root
+COPY --from=agent-packages / /out/packages
+RUN packaging/container/install hyperverge-control-plane /out /rootfs/control-plane && \
+    packaging/container/install hyperverge /out /rootfs/one-host
 
 
 FROM runtime AS hyperverge-control-plane
