@@ -20,9 +20,12 @@ PREVIOUS_SNAPSHOT=$UPGRADE_DIR/previous
 
 # After this long, a new agent must be online and report no problems.
 UNHEALTHY_SECONDS=60
-# Results delivered this long after connecting come from the new agent's checks, not from its predecessor's buffer.
+# A new agent passes if it still delivers batches this long after its first check. Idle agents deliver empty batches.
 SETTLE_SECONDS=15
-# An agent without results, for example because it has no monitors, passes after being healthy for this long.
+METRICS_URL=http://127.0.0.1:4001/metrics
+METRICS_SECONDS=5
+# An agent that runs no checks, or serves its metrics elsewhere, passes after being healthy for this long.
+# That covers getting its monitors back from another agent, and the default interval.
 IDLE_SECONDS=100
 
 read_arguments() {
@@ -75,20 +78,26 @@ downloaded_version() {
 service_property() { systemctl show --value --property "$1" hyperverge-agent; }
 uptime_seconds() { cut -d . -f 1 /proc/uptime; }
 
+has_run_checks() {
+    curl --silent --noproxy '*' --max-time $METRICS_SECONDS $METRICS_URL | grep -q '^monitor_checks_executed_total{.*} [1-9]'
+}
+
 # wait_until_healthy SECONDS: waits until the agent delivers new results, or has been healthy for SECONDS.
 # On failure, sets `problem`.
 wait_until_healthy() {
     pid=$(service_property MainPID)
     started_at=$(uptime_seconds)
-    healthy_since=
+    healthy_since='' first_check_at=
     while [ "$pid" != 0 ] && [ "$(service_property MainPID)" = "$pid" ]; do
         now=$(uptime_seconds)
         if report=$(agent status --json 2>&1); then
             healthy_since=${healthy_since:-$now}
-            healthy_seconds=$((now - healthy_since))
+            [ $((now - healthy_since)) -lt "$1" ] || return 0
             delivery_age=$(printf '%s\n' "$report" | sed -n 's/.*"acknowledged_seconds_ago": *\([0-9]*\).*/\1/p')
-            [ $healthy_seconds -lt "$1" ] || return 0
-            [ -z "$delivery_age" ] || [ $((healthy_seconds - delivery_age)) -lt $SETTLE_SECONDS ] || return 0
+            if [ -n "$delivery_age" ] && has_run_checks; then
+                first_check_at=${first_check_at:-$now}
+                [ $((now - delivery_age - first_check_at)) -lt $SETTLE_SECONDS ] || return 0
+            fi
         elif [ $(($(uptime_seconds) - started_at)) -ge $UNHEALTHY_SECONDS ]; then
             problem="the agent was not online and healthy after ${UNHEALTHY_SECONDS}s"
             printf '%s\n' "$report" >&2

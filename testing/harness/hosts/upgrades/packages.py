@@ -130,11 +130,7 @@ class Packages:
         self.crashing = replace(
             self.new, version="90.0.0", binary=Path("/bin/false"), extra_config="[unknown]\nkey = 1"
         )
-        self.crashing_later = replace(self.new, version="91.0.0", extra_service="RuntimeMaxSec=8")
+        self.crashing_later = replace(self.new, version="91.0.0", extra_service="RuntimeMaxSec=40")
         self.offline = replace(self.new, version="92.0.0", extra_service="PrivateNetwork=yes")
         self.failing_script = replace(self.crashing, version="93.0.0", extra_post_install="exit 1")
         self.needs_new_glibc = replace(self.crashing, version="94.0.0", glibc="2.100")
-        # This agent is healthy, but can't resolve the target's name.
-        self.failing_checks = replace(
-            self.new, version="95.0.0", extra_service="BindReadOnlyPaths=/dev/null:/etc/hosts"
-        )

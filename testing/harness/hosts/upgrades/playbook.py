@@ -5,7 +5,6 @@ from collections import Counter
 from collections.abc import Mapping
 from contextlib import ExitStack
 
-from harness.addresses import split_address
 from harness.clock import wait_for
 from harness.hosts.host import REPO_ROOT, TIMEOUT_SECONDS, Host, new_host, require, run
 
@@ -15,7 +14,6 @@ from .site import Site, agent_pid, identity_and_config, new_site, running_versio
 REGIONS = ("east", "west", "south")
 CANARY_SECONDS = 20
 PLAYBOOK_TIMEOUT_SECONDS = 900
-TARGET_NAME = "target.test"
 
 
 class Fleet:
@@ -28,13 +26,16 @@ class Fleet:
         # The target's log, as `monitor/region/slot`.
         self.checks: list[str] = []
         self.failing_monitors: set[str] = set()
+        self.rejected_user_agent: str | None = None
         self.target = site.installation.servers.listen(hosts[0].gateway, self.handle_check)
         self.prepare_hosts()
 
     async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
         check = headers["x-hyperverge-check"]
         self.checks.append(check)
-        return 503 if check.split("/")[0] in self.failing_monitors else 200
+        if check.split("/")[0] in self.failing_monitors:
+            return 503
+        return 403 if headers["user-agent"] == self.rejected_user_agent else 200
 
     def prepare_hosts(self) -> None:
         key = self.inventory.with_name("ssh-key")
@@ -42,11 +43,7 @@ class Fleet:
         lines = ["[hyperverge_agents]"]
         for region, host in zip(REGIONS, self.hosts, strict=True):
             host.add_operator()
-            host.shell(
-                f"echo {host.gateway} {TARGET_NAME} >>/etc/hosts\n"
-                "echo nameserver 127.0.0.1 >/etc/resolv.conf\n"
-                "mkdir /home/operator/.ssh"
-            )
+            host.shell("mkdir /home/operator/.ssh")
             host.copy_in(key.with_suffix(".pub"), "/home/operator/.ssh/authorized_keys")
             lines.append(f"{region} ansible_host={host.address} hyperverge_region={region}")
         lines += [
@@ -92,9 +89,8 @@ class Fleet:
         require("no log contains a token", not any("hvt1_" in log for log in logs))
 
     def start_outage(self) -> None:
-        named_target = f"{TARGET_NAME}:{split_address(self.target)[1]}"
-        for name, address in (("shop", self.target), ("blog", named_target)):
-            monitor = {"name": name, "target": f"http://{address}/", "interval": "3s"}
+        for name in ("shop", "blog"):
+            monitor = {"name": name, "target": f"http://{self.target}/{name}", "interval": "3s"}
             self.site.api.create("monitors", monitor)
         wait_for("checks", lambda: len(self.checks) > 4 * len(REGIONS), TIMEOUT_SECONDS)
         self.failing_monitors.add("shop")
@@ -106,7 +102,7 @@ class Fleet:
         output = self.run_playbook(code=2)
         require(f"the canary rejects {package.version}", expected_error in output, output)
         for host, pid in zip(self.hosts[1:], other_pids, strict=True):
-            was_installed = package.version in host.shell("cat /var/log/dpkg.log")
+            was_installed = package.version in host.shell("grep hyperverge /var/log/dpkg.log")
             require(f"{host.name} is untouched", agent_pid(host) == pid and not was_installed)
         self.require_one_alert()
 
@@ -146,10 +142,13 @@ def check(packages: Packages) -> None:
 
         fleet.check_stops_at_canary(packages.crashing, "Rolled back to")
         fleet.require_version(packages.old)
-        fleet.check_stops_at_canary(packages.failing_checks, "did not pass the comparison")
+
+        # This canary is healthy, but fails a check that the old agents pass.
+        fleet.rejected_user_agent = f"hyperverge-agent/{packages.new.version}"
+        fleet.check_stops_at_canary(packages.new, "did not pass the comparison")
+        fleet.rejected_user_agent = None
         fleet.require_version(packages.old)
 
-        site.serve(packages.new)
         fleet.run_playbook("--check")
         fleet.require_version(packages.old)
         fleet.run_playbook()

@@ -121,6 +121,8 @@ def install_old_agent(site: Site, host: Host, packages: Packages) -> None:
         imitate_rpm_host(host, "/tmp/packages")
     site.serve(packages.needs_new_glibc)
     assert_install_fails(host, "an old glibc", command, "requires glibc 2.100 or newer")
+    site.corrupt_package()
+    assert_install_fails(host, "a modified package", command, "Checksum mismatch")
     site.serve(packages.old)
     host.shell(command)
     host.add_operator()
@@ -133,10 +135,11 @@ def check(kind: str, packages: Packages) -> None:
         # Package managers treat default and edited configuration files differently, so test both.
         checks.check_failure(packages.crashing, "Rolled back")
         host.shell(f"hyperverge-agent allow {host.gateway}")
+        # Being online is not enough while the agent has yet to run a check.
+        checks.check_failure(packages.crashing_later, "the agent exited. Rolled back")
         target = f"http://{site.installation.address}/ready"
         site.api.create("monitors", {"name": "ready", "target": target, "interval": "5s"})
 
-        checks.check_failure(packages.crashing_later, "the agent exited. Rolled back")
         checks.check_failure(packages.failing_script, "Rolled back")
         checks.check_failure(packages.offline, "not online and healthy")
         checks.check_failure(packages.needs_new_glibc, "requires glibc")

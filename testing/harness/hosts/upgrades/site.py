@@ -40,6 +40,14 @@ class Site:
             path.unlink()
         package.build(self.kind, self.packages_dir)
 
+    def corrupt_package(self) -> None:
+        """Modifies the package without invalidating the control plane's cached checksum."""
+        self.api.raw_request("GET", "/install/agent.sh")
+        for path in self.packages_dir.iterdir():
+            times = path.stat()
+            path.write_bytes(path.read_bytes()[::-1])
+            os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
+
     def upgrade_command(self) -> str:
         variables = (f"{name}={value}" for name, value in self.cli_environment.items())
         return run("env", *variables, "hyperverge", "agents", "upgrade-command")
