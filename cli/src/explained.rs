@@ -136,7 +136,10 @@ pub(crate) fn print_notifications(
         let priority = if notification.quiet { " (low priority)" } else { "" };
         let label = notification_label(&notification.kind);
         let due_at = times::display_with_seconds(notification.due_at);
-        print::line(&format!("{label}{priority} due on {due_at}: {outcome}"));
+        // A suppressed notification is reviewed regularly, and may be sent much later.
+        let is_suppressed = notification.outcome.is_none() && notification.held.is_some();
+        let timing = if is_suppressed { "to be reviewed" } else { "due" };
+        print::line(&format!("{label}{priority} {timing} on {due_at}: {outcome}"));
     }
     for entry in deliveries {
         print::line(&format_delivery(entry, group));
