@@ -124,7 +124,13 @@ impl Incident {
 
     /// Returns a short description of the failure, such as `HTTP 500`.
     pub fn describe_cause(&self) -> Option<String> {
-        summarise_cause(self.cause.as_deref(), &self.regions)
+        self.past_error().or_else(|| summarise_cause(self.cause.as_deref(), &self.regions))
+    }
+
+    /// Returns the description from the time of the failure, if no region shows the error any more.
+    pub(crate) fn past_error(&self) -> Option<String> {
+        let is_shown = self.regions.iter().any(|region| region.reason == self.cause);
+        self.details.quorum_failure.as_ref().filter(|_| !is_shown)?.description.clone()
     }
 
     /// Returns the verdict to show in notifications, where a failure is never reported as `up`.

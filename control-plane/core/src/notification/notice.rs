@@ -255,6 +255,9 @@ pub struct NoticeEnd {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "duration_uncertain")]
     pub is_duration_uncertain: bool,
+    /// A short description of the failure, if the notice's regions no longer show it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub past_error: Option<String>,
 }
 
 impl NoticeEnd {
@@ -279,6 +282,7 @@ impl From<StoredResolution> for NoticeEnd {
             reason,
             delay_reason: None,
             is_duration_uncertain: false,
+            past_error: None,
         }
     }
 }

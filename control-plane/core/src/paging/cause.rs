@@ -224,11 +224,12 @@ pub(super) fn joinable_causes(candidate: &Candidate) -> BTreeSet<Cause> {
     causes
 }
 
-/// Returns the error of an ongoing outage. It isn't among the [`possible_causes`], because it only
-/// groups the alerts that remain after those have been applied.
+/// Returns the error of an outage that is ongoing or about to be reported late. It isn't among the
+/// [`possible_causes`], because it only groups the alerts that remain after those have been applied.
 pub(super) fn failure_cause(candidate: &Candidate) -> Option<Cause> {
     let failure = candidate.attributes.failure.as_ref()?;
-    (!candidate.resolved && candidate.verdict == Verdict::Down)
+    let is_ongoing = !candidate.resolved && candidate.verdict == Verdict::Down;
+    (is_ongoing || (candidate.detected_late && !candidate.paged))
         .then(|| Cause::new(CauseKind::Failure, failure))
 }
 

@@ -34,6 +34,7 @@ impl PagingSnapshot {
             end: incident.details.end.map(|end| NoticeEnd {
                 delay_reason: incident.details.delay.map(DetectionDelay::description),
                 is_duration_uncertain: self.uncertain_durations.contains(&incident.id),
+                past_error: incident.past_error(),
                 ..end.into()
             }),
             title: monitor

@@ -94,6 +94,10 @@ impl Planner<'_> {
                 alerts.entry(cause).or_default().unsent.push(members.to_vec());
             }
         }
+        // Ongoing alerts say nothing about outages that have already ended.
+        if pool.iter().all(|index| candidates[*index].detected_late) {
+            return alerts;
+        }
         for (index, candidate) in candidates.iter().enumerate() {
             if candidate.paged
                 && candidate.severity == severity

@@ -103,7 +103,7 @@ impl<'a> Planner<'a> {
             .into_iter()
             .partition(|position| self.input.candidates[*position].detected_late);
         self.announce_by_severity(outages, false);
-        self.announce_late_outages(late_outages);
+        self.announce_late_outages(&late_outages);
         let warnings = self.delay_groupable_warnings(warnings);
         self.announce_by_severity(warnings, true);
 

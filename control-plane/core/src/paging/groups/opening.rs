@@ -105,11 +105,22 @@ impl<'a> Planner<'a> {
             self.groupable_candidates(low_priority)
                 .filter(|index| self.input.candidates[*index].severity == severity),
         );
-        let clusters = find_clusters(self.input, &pool);
+        self.announce_in_new_groups(&pool, &due_indices, severity, low_priority);
+    }
+
+    /// Plans notifications for the incidents at `due_indices`, grouping them with others in `pool`.
+    fn announce_in_new_groups(
+        &mut self,
+        pool: &[usize],
+        due_indices: &BTreeSet<usize>,
+        severity: Option<Severity>,
+        low_priority: bool,
+    ) {
+        let clusters = find_clusters(self.input, pool);
         let mut grouped_indices = if low_priority {
             BTreeSet::new()
         } else {
-            self.group_similar_alerts(&pool, &clusters, &due_indices, severity)
+            self.group_similar_alerts(pool, &clusters, due_indices, severity)
         };
         for cluster in clusters {
             let needs_alert =
@@ -127,13 +138,9 @@ impl<'a> Planner<'a> {
 
     /// Plans notifications for outages that were detected late. These are grouped only with each
     /// other, because a notification about an ongoing outage couldn't report them as resolved.
-    pub(super) fn announce_late_outages(&mut self, mut late_outages: Vec<usize>) {
-        for cluster in find_clusters(self.input, &late_outages) {
-            self.create_group(&cluster.cause, &cluster.members, false);
-            let members: BTreeSet<&usize> = cluster.members.iter().collect();
-            late_outages.retain(|position| !members.contains(position));
-        }
-        late_outages.into_iter().for_each(|position| self.announce_individually(position, false));
+    pub(super) fn announce_late_outages(&mut self, late_outages: &[usize]) {
+        let due_indices = late_outages.iter().copied().collect();
+        self.announce_in_new_groups(late_outages, &due_indices, None, false);
     }
 
     /// Returns an open group that shares a cause with `candidate` and started at about the same

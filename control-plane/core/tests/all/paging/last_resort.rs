@@ -42,6 +42,24 @@ fn only_recent_ongoing_alerts_with_same_error_and_severity_count() {
 }
 
 #[test]
+fn outages_reported_late_are_grouped_only_with_each_other() {
+    let late = |number, host| Candidate {
+        detected_late: true,
+        resolved: true,
+        verdict: Verdict::Up,
+        pending: vec![pending_intent(1, Opened, NOW), pending_intent(2, Resolved, NOW)],
+        ..outage(number, host)
+    };
+    let mut candidates = vec![alerted(1, "a"), late(2, "b"), late(3, "c")];
+    assert_eq!(plan_candidates(candidates.clone()).announcements.len(), 2);
+
+    candidates.push(late(4, "d"));
+    let plan = plan_candidates(candidates);
+    assert_eq!((plan.announcements.len(), plan.joins.len()), (1, 2));
+    assert_eq!(plan.announcements[0].kind, Resolved);
+}
+
+#[test]
 fn evidence_reproduces_each_membership() {
     let mut candidates: Vec<_> = (1..6).map(|number| outage(number, "a")).collect();
     candidates.extend([outage(6, "b"), alerted(7, "c")]);

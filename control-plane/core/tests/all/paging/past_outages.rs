@@ -5,7 +5,7 @@
 use crate::fixtures::open_outage;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::incident::RecordedOutage;
+use hyperverge_control_core::incident::{QuorumFailure, RecordedOutage};
 use hyperverge_control_core::paging::{
     AlertDecision, AwaitedResults, Dependency, PastOutage, StoredReason, SuppressionHistory,
 };
@@ -96,4 +96,15 @@ fn dependency_only_suppresses_the_failures_that_it_explains() {
         };
         assert_eq!(decide(&history, 0), expected, "{fields}, {recovered_at}");
     }
+}
+
+#[test]
+fn error_is_described_after_the_regions_have_recovered() {
+    let mut incident = open_outage(Timestamp::from_secs(1_000));
+    incident.cause = Some("status".to_owned());
+    incident.regions.clear();
+    let description = Some("HTTP 521".to_owned());
+    incident.details.quorum_failure =
+        Some(QuorumFailure { regions: Vec::new(), description, rule: None });
+    assert_eq!(incident.describe_cause().as_deref(), Some("HTTP 521"));
 }
