@@ -4,6 +4,7 @@ use super::backlog::is_catching_up;
 use super::missing_data::wait_started_at;
 use super::restart::{is_awaiting_restarted_region, keeps_state_after_edit, was_recently_edited};
 use super::state::next_state;
+use super::vote::is_region_recovering;
 use super::{
     FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, MonitorWithRegions,
     OutdatedHistory, RegionReports, count_reports, update_failure_rate,
@@ -183,7 +184,13 @@ fn record_recovery(
             || may_be_distrusted
             || !open_incident.failed_regions_without_data(&input.evaluation).is_empty()
     };
+    // A returning region can end an unconfirmed outage while the failed region is still confirming
+    // an earlier recovery.
+    let is_still_recovering = incident.as_ref().is_some_and(|open_incident| {
+        open_incident.details.was_unconfirmed && monitor.regions.iter().any(is_region_recovering)
+    });
     changes.is_recovery_uncertain = outage.is_some_and(is_uncertain)
+        || is_still_recovering
         || incident.as_ref().is_some_and(OpenIncident::is_failure_rate)
         || was_recently_edited(monitor, now);
     changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {

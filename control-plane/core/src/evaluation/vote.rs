@@ -82,10 +82,7 @@ impl MonitorWithRegions {
                 .filter_map(|region| region.row.as_ref()?.observed_at)
                 .max()
                 // An unconfirmed outage stays open after its last failing region has recovered.
-                .or_else(|| {
-                    self.last_healthy_at(now)
-                        .filter(|_| rows.is_empty() && evaluation.verdict == Verdict::Unknown)
-                }),
+                .or_else(|| self.last_healthy_at(now).filter(|_| rows.is_empty())),
             fresh_check_at: None,
         }
     }

@@ -112,26 +112,35 @@ pub fn has_just_ended(suppression: &Suppression, now: Timestamp) -> bool {
 impl PagingSnapshot {
     /// Returns the notification's phase before planning.
     ///
-    /// An alert also needs a new check if it rests on one region's old failures, which another region
-    /// contradicts. That region's agent may only just have got its own network back.
-    pub(super) fn suppression_phase(&self, notification: &QueuedNotification) -> SuppressionPhase {
+    /// An alert that rests on late results also needs a new check in two cases:
+    ///
+    /// - Only one region failed, and another contradicts it. The failing region's agent may only
+    ///   just have got its own network back.
+    /// - A silence or maintenance window covered the failures, but ended before the alert was due.
+    pub(super) fn suppression_phase(
+        &self,
+        notification: &QueuedNotification,
+        now: Timestamp,
+    ) -> SuppressionPhase {
         let QueuedNotification { incident_id, pending, created_at, suppression_phase, .. } =
             *notification;
-        let is_disputed = |incident: &Incident| {
-            let count =
-                |state| incident.regions.iter().filter(|region| region.state == state).count();
-            incident.finding().is_outage()
+        let is_late_outage = |incident: &&Incident| {
+            suppression_phase.is_none()
+                && pending.kind == NoticeKind::Opened
+                && incident.finding().is_outage()
                 && incident.cause.as_deref() != Some(FAILURE_RATE)
-                && count("down") == 1
-                && count("up") > 0
                 && self.monitor(incident).is_some_and(|monitor| {
                     is_late(incident.started_at + max_detection_time(&monitor.spec), created_at)
                 })
         };
-        if suppression_phase.is_none()
-            && pending.kind == NoticeKind::Opened
-            && self.incidents.get(&incident_id).is_some_and(is_disputed)
-        {
+        let Some(incident) = self.incidents.get(&incident_id).filter(is_late_outage) else {
+            return suppression_phase;
+        };
+
+        let count = |state| incident.regions.iter().filter(|region| region.state == state).count();
+        if self.awaits_fresh_check(incident, &[incident_id], now) {
+            SuppressionPhase::Ended(now)
+        } else if count("down") == 1 && count("up") > 0 {
             SuppressionPhase::Ended(created_at)
         } else {
             suppression_phase

@@ -219,7 +219,7 @@ impl PagingSnapshot {
         let mut phases: BTreeMap<IncidentId, SuppressionPhase> = BTreeMap::new();
         for notification in &self.pending_notifications {
             let phase = phases.entry(notification.incident_id).or_default();
-            *phase = self.suppression_phase(notification).max(*phase);
+            *phase = self.suppression_phase(notification, now).max(*phase);
             let PendingNotification { due_at, .. } = notification.pending;
             let due_at = if due_at - now > MAX_NOTIFICATION_DELAY { now } else { due_at };
             let incident_notifications =

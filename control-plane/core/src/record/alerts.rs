@@ -51,6 +51,11 @@ impl Repairer<'_> {
             .outcome
             .as_ref()
             .map_or(alert.request.pending.is_low_priority, StoredReason::depends_on_results);
+        // The history is recalculated again once the outage's end is certain.
+        if was_dropped && outage.is_some_and(|outage| outage.may_continue) {
+            return;
+        }
+
         let RepairSnapshot { suppression_history, group_wait, .. } = self.snapshot;
         let spec = &self.segment.latest_revision.spec;
         let past_outage = PastOutage {

@@ -3,7 +3,7 @@
 use super::region::{TransitionsByRegion, transitions_until};
 use super::window::interval;
 use super::{Outage, Window};
-use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
+use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict};
 use crate::history::Revision;
 use crate::incident::Finding;
 use crate::recovery::{FailedRegion, IncidentCloseReason, Proof, ResolutionOutcome};
@@ -200,7 +200,12 @@ fn may_be_down(
             .iter()
             .any(|failed| failed.region == view.region && failed.state == RegionState::Down)
     };
-    let mut down_regions = evaluation.regions.iter().filter(was_down);
+    // An unreliable agent's last failure doesn't outweigh another region's recovery.
+    let has_recovery = Proof::from_regions(failed_regions, &evaluation.regions).is_some();
+    let is_outweighed =
+        |view: &RegionView| has_recovery && view.reason.as_deref() == Some(DISTRUSTED);
+    let mut down_regions =
+        evaluation.regions.iter().filter(was_down).filter(|view| !is_outweighed(view));
     let has_enough = if is_unconfirmed {
         down_regions.any(has_failed)
     } else {

@@ -62,6 +62,11 @@ impl RecalculationStep {
         match self {
             _ if request.cause == RecomputeCause::Upgrade => None,
             Self::Pending | Self::Distrusted(_) => None,
+            Self::Computed(segment) | Self::Preview(segment)
+                if segment.outages.iter().any(|outage| outage.may_continue) =>
+            {
+                None
+            }
             Self::Computed(segment)
                 if request.remainder(&segment.window, &segment.rewrite).is_some() =>
             {

@@ -100,6 +100,15 @@ pub(crate) struct CheckContext<'a> {
     pub(crate) now: i64,
 }
 
+/// Returns `true` if the target failed everywhere from `since`, for long enough to be confirmed by
+/// scheduled checks. If those results arrive late, only the history shows their quorum.
+fn failed_in_all_regions(ctx: &CheckContext<'_>, monitor: MonitorIndex, since: i64) -> bool {
+    let config = &ctx.topology.monitors[monitor];
+    let confirmed_at = since + i64::from(config.thresholds.fail_after) * config.interval;
+    let outages = ctx.truth.outage_periods(monitor, &config.regions);
+    outages.iter().any(|outage| outage.start <= since && confirmed_at <= outage.end.min(ctx.now))
+}
+
 /// Returns `true` for a job, and for a monitor that was changed so recently that results from
 /// before the change may still count.
 fn lacks_comparable_checks(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
@@ -285,7 +294,8 @@ impl ReferenceModel {
             let had_quorum = self
                 .observations
                 .last_quorum_at(monitor)
-                .is_some_and(|quorum_at| quorum_at >= since);
+                .is_some_and(|quorum_at| quorum_at >= since)
+                || failed_in_all_regions(ctx, monitor, since);
             if !had_quorum && !self.is_clock_rewound(ctx) && !rates::has_failure_rate(ctx, monitor)
             {
                 let name = ctx.topology.monitors[monitor].name();

@@ -86,3 +86,18 @@ fn interruptions_do_not_change_the_outcome() {
     assert!(summary.failed_seeds.is_empty(), "{summary}");
     assert!(summary.notifications_sent > 0 && summary.notifications_suppressed > 0, "{summary}");
 }
+
+#[test]
+fn rare_interruptions_do_not_change_the_outcome() {
+    for (seed, situation) in [
+        (1309, "agents return after an outage that ended during maintenance"),
+        (1435, "a dropped alert is queued again while a region is still recovering"),
+        (1481, "a silence ends just after a restart"),
+        (1533, "a region returns while the other is still recovering"),
+        (1784, "a returning region ends an unconfirmed outage"),
+        (1940, "an agent becomes unreliable during an outage"),
+    ] {
+        let summary = campaign::run(campaign::Mode::Paired, seed, 1);
+        assert!(summary.failed_seeds.is_empty(), "{situation}: {summary}");
+    }
+}
