@@ -80,9 +80,9 @@ impl MonitorWithRegions {
             failed_at: failure_times.last().copied().flatten(),
             passed_at: recovering_regions
                 .filter_map(|region| region.row.as_ref()?.observed_at)
-                .max()
                 // An unconfirmed outage stays open after its last failing region has recovered.
-                .or_else(|| self.last_healthy_at(now).filter(|_| rows.is_empty())),
+                .chain(self.last_healthy_at(now).filter(|_| rows.is_empty()))
+                .max(),
             fresh_check_at: None,
         }
     }

@@ -87,8 +87,8 @@ pub struct Outage {
     pub started_at: Timestamp,
     /// When the outage ended, or `None` if it continues beyond the range.
     pub ended_at: Option<Timestamp>,
-    /// Whether a region had started to fail or recover when the outage ended, but hasn't confirmed
-    /// that yet. Its state would change from its first such check, which can move or undo the end.
+    /// Whether a region had started to fail or recover before the outage's end, but hasn't confirmed
+    /// that yet. Its state would change from its first such check, which can set, move or undo the end.
     pub may_continue: bool,
     /// Enough regions to reach the quorum each failed a check at or after this time, if known.
     pub last_failed_at: Option<Timestamp>,
@@ -161,7 +161,8 @@ pub fn compute_history(
     let mut verdicts = sweep::compute_verdicts(&history, &states, &rates, stored_verdicts, window);
     for outage in &mut verdicts.outages {
         outage.last_failed_at = outages::last_quorum_failure(outage, &failures_by_region);
-        outage.may_continue = undecided_streaks.iter().any(|since| Some(*since) <= outage.ended_at);
+        let end = outage.ended_at.unwrap_or(Timestamp::MAX);
+        outage.may_continue = undecided_streaks.iter().any(|since| *since <= end);
     }
     verdicts
 }

@@ -59,21 +59,21 @@ impl RecalculationStep {
 
     /// Returns the time up to which deferred recovery notifications can be released, if any.
     pub fn releases_through(&self, request: RecomputeRequest) -> Option<Timestamp> {
-        match self {
+        let calculated_through = match self {
             _ if request.cause == RecomputeCause::Upgrade => None,
             Self::Pending | Self::Distrusted(_) => None,
-            Self::Computed(segment) | Self::Preview(segment)
-                if segment.outages.iter().any(|outage| outage.may_continue) =>
-            {
-                None
-            }
             Self::Computed(segment)
                 if request.remainder(&segment.window, &segment.rewrite).is_some() =>
             {
                 request.is_covered_by(&segment.window).then_some(segment.window.range.end)
             }
             Self::Empty | Self::Computed(_) | Self::Preview(_) => Some(Timestamp::MAX),
-        }
+        }?;
+
+        let outages = self.segment().into_iter().flat_map(|segment| &segment.outages);
+        let unsettled_starts =
+            outages.filter(|outage| outage.may_continue).map(|outage| outage.started_at);
+        Some(unsettled_starts.fold(calculated_through, Timestamp::min))
     }
 }
 
