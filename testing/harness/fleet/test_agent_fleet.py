@@ -54,7 +54,8 @@ class AgentFleet(ShellCase):
         self.assertEqual(self.hosts(), ["probe-9", "probe-10", "probe-1"])
         self.assertEqual(self.hosts("--sort version"), ["probe-10", "probe-1", "probe-9"])
         self.assertEqual(self.hosts("--status Online --region us"), ["probe-1"])
-        self.assertEqual(self.hosts(f"--version {OLD_VERSION}"), ["probe-10"])
+        for version in (OLD_VERSION, "0.5", "0.5.0-1"):
+            self.assertEqual(self.hosts(f"--version {version}"), ["probe-10"])
         self.assertIn("probe-10", self.readiness_item("agent_versions")["summary"])
 
         path = "agents?sort=-host&limit=2"
@@ -94,7 +95,7 @@ class AgentFleet(ShellCase):
         for agent in self.installation.agents.values():
             self.override(agent, "version", OLD_VERSION)
         self.failing.add("blocked")
-        blocked_id = self.create_monitor("blocked")
+        blocked_id = self.create_monitor("blocked", policy={"recover_after": 10})
         self.create_monitor("shop")
         wait_for(
             "results from both regions",
@@ -117,6 +118,18 @@ class AgentFleet(ShellCase):
         report = json.loads(self.shell(f"{CANARY_GATE} --json", code=8).stdout)
         self.assertEqual(report["items"][0]["fails_alone"]["monitors"], ["shop"])
         self.shell("hyperverge agents versions")
+
+        # A failure after a passed check is new, even though the region never recovered.
+        self.failing.discard("blocked")
+        wait_for(
+            "a passed check",
+            lambda: any(
+                (result["region"], result["outcome"]) == ("canary", "ok")
+                for result in self.results(blocked_id)
+            ),
+        )
+        self.failing.add("blocked")
+        wait_for("the new failure", lambda: self.canary_failures() == ["blocked", "shop"])
 
         canary.shut_down()
         wait_for("the offline canary", lambda: self.hosts("--status offline"))

@@ -70,6 +70,10 @@ class SavedCommands(ShellCase):
             self.install_command(),
             self.shell("hyperverge agents upgrade-command").stdout.strip(),
         ]
+        for flags in ("--rollback", "--version 1.0.0"):
+            printed = self.shell(f"hyperverge agents upgrade-command {flags}").stdout
+            self.assertEqual(printed, f"{commands[-1]} {flags}\n")
+        self.shell("hyperverge agents upgrade-command --version '1; true'", code=2)
 
         name = "hyperverge-agent_1.0.1-1_amd64.deb"
         with self.installation.control_plane_stopped(kill=False):

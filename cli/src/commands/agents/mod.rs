@@ -80,7 +80,7 @@ pub(crate) enum AgentsCommand {
     /// on that version.
     Versions(versions::Options),
     /// Print the shell command that upgrades the agent on a host.
-    UpgradeCommand,
+    UpgradeCommand(versions::UpgradeOptions),
     /// Move the monitors of one or more agents to the other agents in their regions.
     Drain(drain::Selection),
     /// Stop draining one or more agents.
@@ -96,7 +96,7 @@ impl AgentsCommand {
             Self::List(options) => list::run(options).await?,
             Self::Standard(verb) => verb.run().await?,
             Self::Versions(options) => return versions::run(options).await,
-            Self::UpgradeCommand => versions::print_upgrade_command().await?,
+            Self::UpgradeCommand(options) => versions::print_upgrade_command(options).await?,
             Self::Drain(selection) => drain::run(selection, "drain", "draining").await?,
             Self::Resume(selection) => drain::run(selection, "resume", "resumed").await?,
             Self::Revoke(selector) => {

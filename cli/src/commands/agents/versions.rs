@@ -39,12 +39,35 @@ pub(super) async fn run(options: Options) -> Result<ExitCode> {
     Ok(exit_code(problems.is_empty()))
 }
 
-pub(super) async fn print_upgrade_command() -> Result<()> {
+#[derive(Debug, clap::Args)]
+pub(crate) struct UpgradeOptions {
+    /// Upgrade to this version instead of the latest.
+    #[arg(long, value_parser = parse_version)]
+    version: Option<String>,
+    /// Undo the host's last upgrade.
+    #[arg(long, conflicts_with = "version")]
+    rollback: bool,
+}
+
+/// Accepts only versions that need no quoting in a shell command.
+fn parse_version(text: &str) -> Result<String, &'static str> {
+    let version = text.trim().trim_start_matches(['v', 'V']);
+    let is_valid = version.starts_with(|c: char| c.is_ascii_digit())
+        && version.chars().all(|c| c.is_ascii_alphanumeric() || ".+~-".contains(c));
+    is_valid.then(|| version.to_owned()).ok_or("expected a version such as 0.6.0")
+}
+
+pub(super) async fn print_upgrade_command(options: UpgradeOptions) -> Result<()> {
     let versions: AgentVersions = client()?.get(PATH).await?;
-    print::line(&versions.upgrade_command.context(
+    let command = versions.upgrade_command.context(
         "the control plane has no upgrade command. It needs version 0.6.0 or later, and agent \
          packages in the directory `server.agent_packages`",
-    )?);
+    )?;
+    print::line(&match options.version {
+        Some(version) => format!("{command} --version {version}"),
+        None if options.rollback => format!("{command} --rollback"),
+        None => command,
+    });
     Ok(())
 }
 

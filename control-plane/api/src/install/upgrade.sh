@@ -179,6 +179,7 @@ upgrade() {
         [ -z "$requested_version" ] || [ "$old_version" = "$new_version" ] ||
             fail "The installed version, $old_version, is newer than $new_version. To undo an upgrade, use --rollback."
         require_healthy
+        [ -n "$requested_version" ] || echo "The control plane's server.agent_packages directory has no newer package."
         echo "The agent is up to date at version $old_version."
         return
     fi

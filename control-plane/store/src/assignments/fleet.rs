@@ -135,8 +135,7 @@ pub async fn list_for_failing_monitors(
     organisation_id: OrganisationId,
     limit: i64,
 ) -> Result<Vec<AgentResult>, StoreError> {
-    const SQL: &str = "SELECT monitor_id, region_id,
-            CASE WHEN state = 'down' THEN since ELSE COALESCE(streak_began, since) END AS since
+    const SQL: &str = "SELECT monitor_id, region_id, COALESCE(streak_began, since) AS since
         FROM region_states
         WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
 

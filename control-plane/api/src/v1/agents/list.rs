@@ -28,7 +28,7 @@ pub(super) struct AgentQuery {
     status: Option<String>,
     /// Filters by region name.
     region: Option<String>,
-    /// Filters by exact version.
+    /// Filters by version, such as `0.5` or `0.5.0`.
     #[param(example = "0.5.0")]
     version: Option<String>,
     /// Filters by whether the agent is older than the control plane.
@@ -55,7 +55,7 @@ pub(super) async fn list(
     let version = query.version.as_deref().map(|text| text.trim().trim_start_matches(['v', 'V']));
     let is_match = |agent: &Agent| {
         statuses.contains(&agent.status())
-            && version.is_none_or(|version| version == agent.version)
+            && version.is_none_or(|version| matches_version(&agent.version, version))
             && query.outdated.is_none_or(|outdated| outdated == agent.is_outdated())
             && cursor
                 .as_ref()
@@ -112,4 +112,12 @@ fn parse_statuses(field: &str, text: Option<&str>) -> Result<BTreeSet<AgentStatu
         }
     }
     Ok(statuses)
+}
+
+/// Returns `true` if `filter` is the version or its leading numbers. A package revision, as in
+/// `0.5.0-1`, is ignored.
+fn matches_version(version: &str, filter: &str) -> bool {
+    let package = filter.rsplit_once('-').filter(|(_, revision)| revision.parse::<u32>().is_ok());
+    let filter = package.map_or(filter, |(release, _)| release);
+    version.strip_prefix(filter).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
