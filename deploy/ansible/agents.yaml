@@ -68,6 +68,11 @@
   gather_facts: false
   serial: [1, "100%"]
   tasks:
+    - name: Require a region
+      ansible.builtin.fail:
+        msg: Set hyperverge_region for this host in the inventory.
+      when: not hyperverge_region | default("")
+
     - name: Create an install command
       ansible.builtin.command: hyperverge regions enrol {{ hyperverge_region | quote }} --line
       delegate_to: localhost

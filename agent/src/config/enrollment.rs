@@ -23,7 +23,7 @@ pub enum TokenSettingError {
     Conflict,
     #[error("enrollment.token_file must be the path of an existing file")]
     MissingFile,
-    #[error("cannot read enrollment.token_file")]
+    #[error("cannot read enrollment.token_file as the agent's user (UID 65532 in the image)")]
     Read(#[from] io::Error),
     #[error("{key} does not contain a valid enrolment token")]
     Invalid { key: &'static str, source: TokenError },

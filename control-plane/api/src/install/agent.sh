@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the HyperVerge agent, enrols it, starts it, and waits until it is online.
 #
-#   echo TOKEN | sh agent.sh [--allow NETWORK...]
+#   echo TOKEN | sh agent.sh [--version VERSION] [--allow NETWORK...]
 #
 # --allow lets checks reach a private address or network, such as 10.0.0.0/8.
 # An enrolled host is left unchanged. If enrolment fails, the installation is rolled back.
@@ -13,7 +13,7 @@ set -euf
 ONLINE_SECONDS=30
 
 read_arguments() {
-    networks=
+    networks='' requested_version=''
     while [ $# -gt 0 ]; do
         case $1 in
             --allow=?*) networks="$networks ${1#*=}" ;;
@@ -22,7 +22,13 @@ read_arguments() {
                 networks="$networks $2"
                 shift
                 ;;
-            -*) fail "Unknown argument: $1. The only option is --allow NETWORK." ;;
+            --version=?*) requested_version=${1#*=} ;;
+            --version)
+                [ -n "${2:-}" ] || fail "--version requires a version, such as 0.6.0."
+                requested_version=$2
+                shift
+                ;;
+            -*) fail "Unknown argument: $1. The options are --allow NETWORK and --version VERSION." ;;
             *)
                 [ -n "$networks" ] || fail "Unknown argument: $1. To allow a network, put --allow before it."
                 networks="$networks $1"
@@ -111,7 +117,7 @@ main() {
         return
     fi
     detect_platform
-    choose_package ''
+    choose_package "$requested_version"
     temp_dir=$(mktemp -d)
     trap 'as_root rm -rf "$temp_dir"' EXIT
     trap 'exit 1' HUP INT TERM
@@ -126,7 +132,8 @@ main() {
     output=$(install_package 2>&1 </dev/null) || [ -n "$was_installed" ] || fail "Could not install $name: $output"
     if [ -n "$networks" ]; then
         # shellcheck disable=SC2086
-        output=$(as_root /usr/bin/hyperverge-agent allow $networks 2>&1) || fail "Nothing was installed: ${output##*error: }"
+        output=$(as_root /usr/bin/hyperverge-agent allow $networks 2>&1) ||
+            fail "Nothing was installed, because \`hyperverge-agent allow\` failed with status $?. ${output##*error: }"
     fi
     save_proxy_settings
     enrol

@@ -40,7 +40,10 @@ detect_platform() {
 
 # choose_package VERSION: selects this host's package of that version, or the latest if VERSION is empty.
 choose_package() {
-    version_pattern=$(printf '%s' "$1" | sed 's/\./\\./g')
+    case $1 in
+        *[!0-9A-Za-z.+~-]*) fail "Invalid version: $1. Use a version such as 0.6.0." ;;
+    esac
+    version_pattern=$(printf '%s' "${1#v}" | sed 's/\./\\./g')
     entry=$(printf '%s\n' "$packages" | grep "$suffix\$" |
         grep "  hyperverge-agent[_-]${1:+$version_pattern\\(-\\|$suffix\\)}" | sort -V -k 2 | tail -n 1)
     [ -n "$entry" ] ||

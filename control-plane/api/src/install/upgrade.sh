@@ -37,10 +37,6 @@ read_arguments() {
         2:--version) requested_version=$2 ;;
         *) fail "Invalid arguments: $*. Use either --version VERSION or --rollback." ;;
     esac
-    case $requested_version in
-        *[!0-9A-Za-z.+~-]*) fail "Invalid version: $requested_version. Use a version such as 0.6.0." ;;
-    esac
-    requested_version=${requested_version#v}
 }
 
 # Runs the whole script as root, so that a rollback never waits for a sudo password.
@@ -177,7 +173,7 @@ upgrade() {
     new_version=$(downloaded_version) || fail "$name is not a valid package. Nothing was installed."
     if ! is_older "$old_version" "$new_version"; then
         [ -z "$requested_version" ] || [ "$old_version" = "$new_version" ] ||
-            fail "The installed version, $old_version, is newer than $new_version. To undo an upgrade, use --rollback."
+            fail "The installed version, $old_version, is newer than $new_version. To undo an upgrade, use --rollback. Otherwise, install the older package yourself."
         require_healthy
         [ -n "$requested_version" ] || echo "The control plane's server.agent_packages directory has no newer package."
         echo "The agent is up to date at version $old_version."

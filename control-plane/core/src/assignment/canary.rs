@@ -9,6 +9,12 @@ use super::{Health, VersionGroup, VersionInput, VersionedAgent};
 pub enum CanaryProblem {
     #[error("monitors that fail only on this version: {count}")]
     ExclusiveFailures { count: usize },
+    #[error(
+        "monitors that started failing after the upgrade, and run on no other version: {count}"
+    )]
+    UncomparedFailures { count: usize },
+    #[error("its online agents are drained and have no results, so resume one of them")]
+    Drained,
     #[error("monitors need a feature that only older versions have")]
     LostFeature,
     #[error("{host_name} is offline")]
@@ -32,6 +38,10 @@ pub fn find_canary_problems(
     if !canary.exclusive_failures.is_empty() {
         problems.push(CanaryProblem::ExclusiveFailures { count: canary.exclusive_failures.len() });
     }
+    if !canary.uncompared_failures.is_empty() {
+        problems
+            .push(CanaryProblem::UncomparedFailures { count: canary.uncompared_failures.len() });
+    }
     let has_lost_capability = canary
         .missing_capabilities
         .iter()
@@ -53,6 +63,14 @@ pub fn find_canary_problems(
         }
     }
 
+    let mut online_agents = agents.iter().filter(|entry| entry.agent.health == Health::Healthy);
+    if is_any_online
+        && online_agents
+            .all(|entry| entry.agent.is_draining && entry.upgrade.latest_result_at.is_none())
+    {
+        problems.push(CanaryProblem::Drained);
+    }
+    problems.dedup();
     if problems.is_empty() && !input.monitors.is_empty() && awaits_first_result(&agents) {
         problems.push(CanaryProblem::NoResults);
     }

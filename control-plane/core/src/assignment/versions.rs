@@ -23,6 +23,8 @@ pub struct VersionGroup {
     /// Monitors that fail only on this group's agents and pass on another group's agents,
     /// excluding failures that began before the agent's upgrade.
     pub exclusive_failures: BTreeSet<MonitorId>,
+    /// Like `exclusive_failures`, for the monitors that no other group checks.
+    pub uncompared_failures: BTreeSet<MonitorId>,
 }
 
 /// An agent that has connected at least once.
@@ -72,12 +74,20 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
     }
 
     let mut groups: Vec<VersionGroup> = (agents_by_group.into_iter())
-        .map(|((version, missing_capabilities), agents)| VersionGroup {
-            version: version.to_owned(),
-            unsupported_monitors: find_unsupported_monitors(input, &agents, &missing_capabilities),
-            exclusive_failures: find_exclusive_failures(input, &agents),
-            agents: agents.iter().map(|agent| agent.id.clone()).collect(),
-            missing_capabilities,
+        .map(|((version, missing_capabilities), agents)| {
+            let failures = find_new_failures(input, &agents);
+            VersionGroup {
+                version: version.to_owned(),
+                unsupported_monitors: find_unsupported_monitors(
+                    input,
+                    &agents,
+                    &missing_capabilities,
+                ),
+                exclusive_failures: failures.exclusive,
+                uncompared_failures: failures.uncompared,
+                agents: agents.iter().map(|agent| agent.id.clone()).collect(),
+                missing_capabilities,
+            }
         })
         .collect();
 
@@ -118,7 +128,12 @@ fn find_unsupported_monitors(
     unsupported_monitors.map(|monitor| monitor.id).collect()
 }
 
-fn find_exclusive_failures(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<MonitorId> {
+struct NewFailures {
+    exclusive: BTreeSet<MonitorId>,
+    uncompared: BTreeSet<MonitorId>,
+}
+
+fn find_new_failures(input: &VersionInput<'_>, agents: &[&Agent]) -> NewFailures {
     let group_ids: BTreeSet<&str> = agents.iter().map(|agent| agent.id.as_str()).collect();
     let online_agents = input.agents.iter().filter(|entry| entry.agent.health == Health::Healthy);
     let upgrade_times: BTreeMap<&str, Timestamp> =
@@ -137,5 +152,9 @@ fn find_exclusive_failures(input: &VersionInput<'_>, agents: &[&Agent]) -> BTree
         };
         monitors.insert(result.monitor_id);
     }
-    &(&newly_failing & &passing_elsewhere) - &failing_elsewhere
+    let failures = &newly_failing - &failing_elsewhere;
+    NewFailures {
+        exclusive: &failures & &passing_elsewhere,
+        uncompared: &failures - &passing_elsewhere,
+    }
 }

@@ -185,6 +185,32 @@ fn canary_must_report_reliable_results() {
 }
 
 #[test]
+fn canary_does_not_pass_for_lack_of_a_comparison() {
+    let fleet = assigned_fleet(&["a"]);
+    let problems = |canary: VersionedAgent, results: &[AgentResult]| {
+        let agents = &[canary, upgraded("0.9.0", agent("old"))];
+        let input =
+            VersionInput { agents, regions: &fleet.regions, monitors: &fleet.monitors, results };
+        find_canary_problems(&input, &compare_versions(&input))
+    };
+
+    let mut canary = upgraded("0.10.0", agent("new"));
+    let failure = AgentResult {
+        monitor_id: fleet.monitors[0].id,
+        agent_id: "new".to_owned(),
+        failing_since: canary.upgrade.latest_result_at,
+    };
+    assert_eq!(
+        problems(canary.clone(), &[failure]),
+        [CanaryProblem::UncomparedFailures { count: 1 }]
+    );
+
+    canary.agent.is_draining = true;
+    canary.upgrade.latest_result_at = None;
+    assert_eq!(problems(canary, &[]), [CanaryProblem::Drained]);
+}
+
+#[test]
 fn version_comparison_reports_regressions_and_unsupported_monitors() {
     let mut input = assigned_fleet(&["a"]);
     input.monitors[0].required_features.insert(FEATURES[0].to_owned());
