@@ -167,8 +167,9 @@ pub(super) fn describe_subject(notice: &Notice) -> String {
 
 /// Returns a short description of the failure, such as `HTTP 500`.
 pub(super) fn describe_cause(notice: &Notice) -> Option<String> {
-    let past_error = notice.end.as_ref().and_then(|end| end.past_error.clone());
-    past_error
+    notice
+        .past_error
+        .clone()
         .or_else(|| summarise_cause(notice.cause.as_deref(), &notice.regions))
         .map(|description| sanitise_line(&description))
 }

@@ -175,6 +175,9 @@ pub struct Notice {
     /// Whether late results may still show that the failure, or one in its group, started earlier.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_start_uncertain: bool,
+    /// A short description of a resolved failure that `regions` no longer shows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub past_error: Option<String>,
     /// When the incident opened.
     #[serde(rename = "opened_at_ms")]
     pub opened_at: Timestamp,
@@ -255,9 +258,6 @@ pub struct NoticeEnd {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "duration_uncertain")]
     pub is_duration_uncertain: bool,
-    /// A short description of the failure, if the notice's regions no longer show it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub past_error: Option<String>,
 }
 
 impl NoticeEnd {
@@ -282,7 +282,6 @@ impl From<StoredResolution> for NoticeEnd {
             reason,
             delay_reason: None,
             is_duration_uncertain: false,
-            past_error: None,
         }
     }
 }

@@ -123,6 +123,7 @@ pub(crate) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
         is_partial: false,
         severity_increased: false,
         is_start_uncertain: false,
+        past_error: None,
         realert: Default::default(),
         is_low_priority: false,
     }

@@ -34,7 +34,6 @@ impl PagingSnapshot {
             end: incident.details.end.map(|end| NoticeEnd {
                 delay_reason: incident.details.delay.map(DetectionDelay::description),
                 is_duration_uncertain: self.uncertain_durations.contains(&incident.id),
-                past_error: incident.past_error(),
                 ..end.into()
             }),
             title: monitor
@@ -54,6 +53,7 @@ impl PagingSnapshot {
             is_low_priority: !incident.paged,
             severity_increased: false,
             is_start_uncertain: self.uncertain_starts.contains(&incident.id),
+            past_error: incident.resolved_at.and_then(|_| incident.past_error()),
             realert: Default::default(),
         }
     }

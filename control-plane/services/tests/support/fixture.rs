@@ -321,6 +321,7 @@ pub(crate) fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) 
         is_partial: false,
         severity_increased: false,
         is_start_uncertain: false,
+        past_error: None,
         realert: Default::default(),
         is_low_priority: false,
         output: None,

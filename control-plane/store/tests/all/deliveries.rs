@@ -58,6 +58,7 @@ fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) -> Notice {
         is_partial: false,
         severity_increased: false,
         is_start_uncertain: false,
+        past_error: None,
         realert: Default::default(),
         is_low_priority: false,
         output: None,

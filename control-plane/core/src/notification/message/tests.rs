@@ -58,6 +58,7 @@ fn notice(kind: NoticeKind) -> Notice {
         is_partial: false,
         severity_increased: false,
         is_start_uncertain: false,
+        past_error: None,
         realert: Default::default(),
         is_low_priority: false,
         opening_included: false,
