@@ -34,10 +34,19 @@ pub async fn run<P: Prober>(
     prober: Arc<P>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let Some(host) = stop.run_until_cancelled(startup::prepare(config)).await else {
-        return Ok(());
-    };
-    let EnrolledHost { key, enrolment, listener } = host?;
+    match stop.run_until_cancelled(startup::prepare(config)).await {
+        Some(host) => run_components(config, host?, prober, stop).await,
+        None => Ok(()),
+    }
+}
+
+async fn run_components<P: Prober>(
+    config: &Config,
+    host: EnrolledHost,
+    prober: Arc<P>,
+    stop: CancellationToken,
+) -> anyhow::Result<()> {
+    let EnrolledHost { key, enrolment, listener } = host;
     log_start(&enrolment, listener.local_addr()?);
 
     let state_dir = &config.state_dir;
