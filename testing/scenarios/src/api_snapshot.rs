@@ -127,6 +127,10 @@ pub async fn find_differences(
                 let expected = comparable_audit_log(recorded)?;
                 compare(path, &[], &expected, &comparable_audit_log(&response)?, &mut differences);
             }
+            Ok(response) if path == "readiness" => {
+                let expected = key_items_by_id(recorded)?;
+                compare(path, &[], &expected, &key_items_by_id(&response)?, &mut differences);
+            }
             Ok(response) => {
                 compare(path, volatile_fields(path), recorded, &response, &mut differences)
             }
@@ -153,6 +157,18 @@ fn comparable_audit_log(response: &Value) -> Result<Value> {
         }
     }
     Ok(page)
+}
+
+/// Converts the readiness list's `items` to an object, so that a new item counts as a new field.
+fn key_items_by_id(response: &Value) -> Result<Value> {
+    let mut items = Map::new();
+    for item in response["items"].as_array().context("the readiness list has no items")? {
+        let id = item["id"].as_str().context("a readiness item has no ID")?;
+        items.insert(id.to_owned(), item.clone());
+    }
+    let mut response = response.clone();
+    response["items"] = items.into();
+    Ok(response)
 }
 
 /// Fetches `path` as JSON. Any other response is returned as a JSON string.
