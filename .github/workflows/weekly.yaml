@@ -61,6 +61,7 @@ jobs:
         include:
           - { name: fallback, release-format: 5 }
           - { name: pacing, release-format: 5 }
+          - { name: rolling-upgrade, release-format: 5 }
           - { name: restore, release-format: 5 }
     runs-on: ubuntu-24.04
     timeout-minutes: 360
