@@ -54,6 +54,54 @@ pub struct RegionStats {
     pub address: Option<String>,
     /// The certificate seen by the latest check.
     pub certificate: Option<SeenCertificate>,
+    /// Why this region is slower than the fastest region. Omitted unless both regions have five
+    /// successful checks in the range, and this region takes 100 ms longer and 1.5 times as long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gap: Option<RegionGap>,
+    /// The response to the latest check. Omitted if that check got no HTTP or TLS response.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latest: Option<LatestResponse>,
+}
+
+/// The extra time that a region takes, compared with the monitor's fastest region.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct RegionGap {
+    /// The name of the fastest region.
+    pub compared_with: String,
+    /// The difference between the median response times, in milliseconds.
+    pub extra: f64,
+    /// A few words for a table cell, such as `+480 ms waiting`.
+    pub label: String,
+    /// A human-readable explanation.
+    pub summary: String,
+    /// The causes that account for at least a quarter of the gap, largest first. Empty for monitors
+    /// whose timings can't be attributed: other kinds than `http`, HTTP/3, proxies and uploads.
+    pub causes: Vec<GapCause>,
+}
+
+/// The part of a gap that has one cause.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct GapCause {
+    /// `network`, `dns`, `tls`, `redirects`, `wait` or `transfer`. More may be added in future.
+    pub cause: String,
+    /// The extra time, in milliseconds.
+    pub extra: f64,
+}
+
+/// The properties of a response that often differ between regions.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct LatestResponse {
+    /// The HTTP status code.
+    pub status: Option<u16>,
+    /// The number of redirects that the check followed.
+    pub redirects: Option<u32>,
+    /// The HTTP version, such as `1.1` or `2`.
+    pub http_version: Option<String>,
+    /// The TLS version, such as `1.3`.
+    pub tls_version: Option<String>,
 }
 
 /// A monitor's baseline response times in one region, in milliseconds.
@@ -110,11 +158,14 @@ pub struct SeenCertificate {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct RegionDifference {
-    /// The affected region. Null if the monitors are slow in all of their regions.
+    /// The affected region. Null if the monitors are slow in all of their regions, or if regions
+    /// disagree without a majority.
     pub region: Option<String>,
-    /// The type of problem: `failing`, `slow` or `certificate`. More types may be added in future.
+    /// The type of problem: `failing`, `mismatch`, `slow`, `certificate` or `outlier`. More types
+    /// may be added in future.
     pub kind: String,
-    /// The failure reason or, for a slowdown, the request phase that is slow.
+    /// The reason for a failure or mismatch, the request phase of a slowdown, or the main cause of
+    /// an outlier's gap.
     pub cause: Option<String>,
     pub since: Timestamp,
     /// A short description of the problem, without the region or time, such as

@@ -128,3 +128,34 @@ async fn dashboard_lists_latest_checks_from_all_regions() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn outlier_is_listed_without_alerting_until_it_is_repaired() {
+    // The connect, TLS, processing and transfer times of a slow backend, a distant server, and a
+    // large download through a CDN with a distant origin.
+    const PHASES: [[i64; 4]; 3] =
+        [[10, 10, 2_030, 0], [300, 600, 320, 1_500], [10, 10, 930, 1_500]];
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::without_checks(store).await;
+        let start = fixture.next_check_at;
+        let notifications = fixture
+            .run_checks(20, |monitor, region, row| {
+                if region == 0 {
+                    [row.connect, row.tls, row.processing, row.transfer] =
+                        PHASES[monitor].map(|millis| Some(Micros::from_millis(millis)));
+                }
+            })
+            .await;
+        assert!(notifications.is_empty(), "{notifications:?}");
+
+        let items = &fixture.get("region-differences").await["items"];
+        let fields =
+            ["region", "kind", "cause", "since", "monitor_count"].map(|name| &items[0][name]);
+        assert_eq!(json!(fields), json!(["eu-west", "outlier", "wait", timestamp_json(start), 1]));
+        assert!(items[1].is_null(), "{items}");
+
+        fixture.run_slow_checks(1, &[], &[]).await;
+        assert_eq!(fixture.get("region-differences").await["items"], json!([]));
+    })
+    .await;
+}

@@ -6,19 +6,26 @@
 
 mod answers;
 mod reading;
+mod split;
 mod versions;
 
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use answers::sampling_step;
 pub use reading::{Reading, extract_reading};
+pub use split::{RegionValue, Split};
 
 /// Number of recent checks to compare from each region.
 pub const CHECKS_PER_REGION: usize = 20;
+/// A region that returns to an earlier value this often is being served several values. A rollback
+/// and a second deployment account for two returns.
+const MIN_ALTERNATIONS: usize = 3;
+/// Maximum number of values described for one region.
+const MAX_DESCRIBED_VALUES: usize = 3;
 
 /// The values that a region's successful checks observed for one aspect, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -37,6 +44,9 @@ pub struct Difference {
     /// Describes the observed values, keyed by region name.
     #[serde(rename = "seen")]
     pub values_by_region: BTreeMap<String, String>,
+    /// Whether the regions' latest checks agree. The difference ends if the next checks agree too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_recovering: bool,
 }
 
 /// Compares the regions' recent readings of `aspect`, and returns the difference, if any.
@@ -68,25 +78,35 @@ pub fn compare(
         Aspect::Answers => answers::mismatch_since(spec, &fresh_regions),
         _ => versions::mismatch_since(spec, &fresh_regions, previous.is_some()),
     }?;
-    let values_by_region =
-        fresh_regions.iter().map(|region| (region.region.clone(), region.describe_latest_values()));
+    let values_by_region = fresh_regions
+        .iter()
+        .map(|region| (region.region.clone(), region.describe_values_in_use()))
+        .collect();
+    let latest_values: BTreeSet<_> =
+        fresh_regions.iter().filter_map(|region| Some(&region.readings.last()?.values)).collect();
+    let is_recovering = latest_values.len() == 1;
     let since = previous.map_or(since, |previous| previous.since);
-    Some(Difference { revision, aspect, since, values_by_region: values_by_region.collect() })
+    Some(Difference { revision, aspect, since, values_by_region, is_recovering })
 }
 
 impl RegionReadings {
-    /// Describes the most recent distinct values that the region observed.
-    fn describe_latest_values(&self) -> String {
-        const MAX_VALUES: usize = 3;
-        let mut descriptions: Vec<&str> = Vec::new();
-        for reading in self.readings.iter().rev() {
-            if descriptions.len() < MAX_VALUES
-                && !descriptions.contains(&reading.description.as_str())
-            {
-                descriptions.push(&reading.description);
-            }
-        }
-        descriptions.join(" and ")
+    /// Describes the region's latest value, or its recent values if it alternates between them.
+    fn describe_values_in_use(&self) -> String {
+        let mut values: Vec<&str> =
+            self.readings.iter().rev().map(|reading| reading.description.as_str()).collect();
+        let run_count = values.chunk_by(|newer, older| newer == older).count();
+        let alternations = run_count - values.iter().collect::<BTreeSet<_>>().len();
+        let readings_in_use = match values[..] {
+            _ if alternations >= MIN_ALTERNATIONS => CHECKS_PER_REGION / 2,
+            [latest, _, earlier, ..] if latest == earlier => 2,
+            _ => 1,
+        };
+
+        values.truncate(readings_in_use);
+        values.sort_unstable();
+        values.dedup();
+        values.truncate(MAX_DESCRIBED_VALUES);
+        values.join(" and ")
     }
 }
 
@@ -96,6 +116,9 @@ pub struct RegionMismatch {
     pub since: Timestamp,
     pub reason: String,
     pub message: String,
+    /// See [`Difference::is_recovering`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_recovering: bool,
 }
 
 impl Difference {
@@ -105,7 +128,12 @@ impl Difference {
             self.values_by_region.get(region).filter(|_| self.revision == revision)?;
         let reason = reason_code(self.aspect).to_owned();
         let message = observed_values.clone();
-        Some(RegionMismatch { since: self.since, reason, message })
+        Some(RegionMismatch {
+            since: self.since,
+            reason,
+            message,
+            is_recovering: self.is_recovering,
+        })
     }
 }
 
@@ -128,6 +156,11 @@ pub fn describe_reason(reason: &str) -> Option<&'static str> {
         "http_version_differs" => "HTTP version differs between regions",
         _ => return None,
     })
+}
+
+/// Describes a mismatch reason code without saying where, as in `response body differs`.
+pub fn describe_aspect(reason: &str) -> Option<&'static str> {
+    describe_reason(reason)?.strip_suffix(" between regions")
 }
 
 #[cfg(test)]

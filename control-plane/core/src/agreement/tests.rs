@@ -107,6 +107,8 @@ fn certificate_mismatch_clears_after_two_matching_checks() {
         difference_after(6).map(|difference| difference.since),
         Some(initial_difference.since)
     );
+    assert!(!initial_difference.is_recovering);
+    assert!(difference_after(6).is_some_and(|difference| difference.is_recovering));
     assert_eq!(difference_after(7), None);
 
     let spec = spec("certificate", "");
@@ -199,4 +201,38 @@ fn dns_ttl_extends_comparison_window() {
     // The readings stay fresh until the next sample, which is due 40 s after the latest.
     let later = latest_reading_time(&cached_readings) + ms(39 * SECOND);
     assert!(compare(&spec, 1, spec.agree[0], &cached_readings, None, later).is_some());
+}
+
+fn describe_split(difference: &Difference) -> Option<String> {
+    let reason = reason_code(difference.aspect);
+    let values = difference.values_by_region.iter().map(|(region, value)| RegionValue {
+        region,
+        reason: Some(reason),
+        value: Some(value),
+    });
+    Split::find(reason, values).map(|split| split.describe())
+}
+
+#[test]
+fn names_region_that_missed_a_deployment_or_rollback() {
+    let deployment = |region, round| vec![if region == 1 || round < 3 { "old" } else { "new" }];
+    let rollback =
+        |region, round| vec![if round > 0 && (region == 1 || round < 3) { "new" } else { "old" }];
+    for (readings, expected) in [
+        (build_readings(6, 3, deployment), ["new", "old", "new"]),
+        (build_readings(6, 3, rollback), ["old", "new", "old"]),
+    ] {
+        let difference = find_difference("body", &readings, None).expect("found");
+        assert!(difference.values_by_region.values().eq(expected), "{difference:?}");
+        assert_eq!(describe_split(&difference).as_deref(), Some("response body differs in r1"));
+    }
+}
+
+#[test]
+fn names_no_region_in_a_tie_or_for_dns_answers() {
+    let values = |region, _| vec![if region == 1 { "a" } else { "b" }];
+    for (aspect, region_count) in [("body", 2), ("answers", 3)] {
+        let difference = find_difference(aspect, &build_readings(14, region_count, values), None);
+        assert_eq!(describe_split(&difference.expect("found")), None);
+    }
 }

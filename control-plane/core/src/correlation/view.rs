@@ -1,7 +1,7 @@
 //! Derives the current state of a monitor in one region.
 
 use super::{RegionState, StateRow, VoteExclusion, is_inconclusive};
-use crate::agreement::RegionMismatch;
+use crate::agreement::{RegionMismatch, RegionValue};
 use crate::assignment::Slots;
 use crate::ids::RegionId;
 use crate::overload::is_late;
@@ -126,6 +126,23 @@ impl RegionView {
             }
             _ => self,
         }
+    }
+}
+
+impl<'a> From<&'a RegionView> for RegionValue<'a> {
+    fn from(view: &'a RegionView) -> Self {
+        Self {
+            region: &view.region,
+            reason: view.reason.as_deref(),
+            value: view.message.as_deref(),
+        }
+    }
+}
+
+impl MonitorRegion {
+    /// Returns the region's mismatch, unless a failure or another warning determines `view`.
+    pub fn mismatch_in(&self, view: &RegionView) -> Option<&RegionMismatch> {
+        self.mismatch.as_ref().filter(|mismatch| view.reason.as_ref() == Some(&mismatch.reason))
     }
 }
 
@@ -341,8 +358,12 @@ mod tests {
 
     #[test]
     fn differing_response_degrades_region_only_if_up() {
-        let mismatch =
-            RegionMismatch { since: ts(7), reason: "body_differs".into(), message: "a".into() };
+        let mismatch = RegionMismatch {
+            since: ts(7),
+            reason: "body_differs".into(),
+            message: "a".into(),
+            is_recovering: false,
+        };
         let mut region = test_region(None);
         region.assignment.as_mut().expect("set").distrusted = false;
         region.mismatch = Some(mismatch);

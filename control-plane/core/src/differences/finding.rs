@@ -1,6 +1,9 @@
 //! Compares the regions of one monitor.
 
+use super::mismatch::find_mismatches;
+use super::outlier::find_outliers;
 use super::{ComparedMonitor, ComparedRegion, DifferenceKind};
+use crate::agreement;
 use crate::correlation::{CrossCheck, FAILURE_RATE, OngoingFailure, RegionState};
 use crate::latency::Phase;
 use crate::notification::{reason_label, sanitise_line, summarise_failure};
@@ -21,10 +24,11 @@ const SLOWDOWN_CONFIRM_MARGIN: TimeDelta = TimeDelta::from_secs(10);
 #[derive(Debug, Clone)]
 pub struct Finding<'a> {
     pub monitor: &'a ComparedMonitor,
-    /// The affected region, or `None` if the monitor is slow in all regions.
+    /// The affected region, or `None` if the monitor is slow in all regions, or has a mismatch
+    /// without a majority.
     pub region: Option<&'a ComparedRegion>,
     pub kind: DifferenceKind,
-    /// The name of the slow phase, or the failure reason.
+    /// The name of the slow phase, the cause of an outlier, or the failure reason.
     pub cause: Option<&'a str>,
     pub since: Timestamp,
     pub description: String,
@@ -72,7 +76,7 @@ impl OtherRegionsStatus {
 }
 
 impl ComparedRegion {
-    fn is_responding(&self) -> bool {
+    pub(super) fn is_responding(&self) -> bool {
         matches!(self.state, RegionState::Up | RegionState::Degraded)
     }
 }
@@ -101,7 +105,7 @@ impl ComparedMonitor {
         responding_regions.clone().count() > 1 && responding_regions.all(is_slow)
     }
 
-    fn new_finding<'a>(
+    pub(super) fn new_finding<'a>(
         &'a self,
         region: &'a ComparedRegion,
         kind: DifferenceKind,
@@ -147,7 +151,12 @@ pub(super) fn collect_findings(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
     let regions = monitor.regions.iter();
     let failures = regions.clone().filter_map(|region| find_regional_failure(monitor, region));
     let certificates = regions.filter_map(|region| find_outdated_certificate(monitor, region));
-    failures.chain(find_slowdowns(monitor)).chain(certificates).collect()
+    failures
+        .chain(find_mismatches(monitor))
+        .chain(find_slowdowns(monitor))
+        .chain(certificates)
+        .chain(find_outliers(monitor))
+        .collect()
 }
 
 pub(super) fn find_slowdowns(monitor: &ComparedMonitor) -> Vec<Finding<'_>> {
@@ -184,7 +193,8 @@ fn find_regional_failure<'a>(
     monitor: &'a ComparedMonitor,
     region: &'a ComparedRegion,
 ) -> Option<Finding<'a>> {
-    let reason = region.reason.as_deref()?;
+    let is_mismatch = |reason: &str| agreement::describe_reason(reason).is_some();
+    let reason = region.reason.as_deref().filter(|reason| !is_mismatch(reason))?;
     let failure = monitor.failure_in(region)?;
     let cross_check = |other: &ComparedRegion| failure.cross_check(other.latest_outcome);
     let better_regions = monitor.regions.iter().filter(|other| other.state < region.state);

@@ -2,10 +2,14 @@
 //!
 //! `finding.rs` compares the regions of one monitor, and [`differences`] groups the findings that
 //! share a region and cause. [`incident`] opens incidents for slow regions if a notification route
-//! subscribes to them.
+//! subscribes to them. [`find_gaps`] explains the differences in response time over a time range.
 
+mod breakdown;
 mod finding;
+mod gap;
 pub mod incident;
+mod mismatch;
+mod outlier;
 
 use crate::correlation::{LatestOutcome, RegionState};
 use crate::ids::{MonitorId, RegionId};
@@ -17,7 +21,10 @@ use crate::words::string_enum;
 use hyperverge_protocol::failure::FailureDetails;
 use std::collections::BTreeMap;
 
+pub use breakdown::{Breakdown, Excess, GapCause, attributable_requests};
 pub use finding::{Finding, OtherRegionsStatus};
+pub use gap::{Gap, RegionTimings, find_gaps};
+pub use outlier::{BaselineDelay, CheckTimings, MIN_OUTLIER_DELAY};
 
 /// A monitor and the current observations from each of its regions.
 #[derive(Debug, Clone)]
@@ -49,21 +56,30 @@ pub struct ComparedRegion {
     /// baseline.
     pub is_above_baseline: Option<bool>,
     pub certificate: Option<ObservedCertificate>,
+    /// Whether `reason` and `message` describe a mismatch that the latest checks still show.
+    pub has_mismatch: bool,
+    pub baseline_delay: Option<BaselineDelay>,
+    /// `None` if the latest check failed, or if its timings can't be attributed to causes.
+    pub latest_timings: Option<CheckTimings>,
 }
 
 /// The way in which a region differs, ordered from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DifferenceKind {
     Failing,
+    Mismatch,
     Slow,
     Certificate,
+    Outlier,
 }
 string_enum!(
     DifferenceKind,
     "difference type",
     Failing = "failing",
+    Mismatch = "mismatch",
     Slow = "slow",
-    Certificate = "certificate"
+    Certificate = "certificate",
+    Outlier = "outlier"
 );
 
 /// A group of findings that share a region and cause.
@@ -81,8 +97,12 @@ impl Difference<'_> {
     /// Returns a summary such as `ap-south: TLS takes 2.6 s instead of 80 ms since …, for 5
     /// monitors. Other regions are as usual.`
     pub fn summary(&self) -> String {
-        let Finding { region, description, since, other_regions, .. } = &self.representative;
-        let location = region.map_or("All regions", |region| &region.name);
+        let Finding { region, kind, description, since, other_regions, .. } = &self.representative;
+        let location = match region {
+            Some(region) => region.name.as_str(),
+            None if *kind == DifferenceKind::Mismatch => "Mismatch",
+            None => "All regions",
+        };
         let monitors = match &self.findings[..] {
             [finding] => finding.monitor.name.clone(),
             findings => format!("{} monitors", findings.len()),

@@ -7,10 +7,12 @@ use super::{
     Details, Failure, Finding, Input, NotificationRequest, NotifyPolicy, OpenIncident, OutagePhase,
     QuorumFailure, crash_loop, flap, relapse, sentence, slow,
 };
+use crate::agreement::{RegionValue, Split};
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
 use crate::notification::NoticeKind;
 use crate::time::Timestamp;
 use crate::time_text::format_elapsed;
+use std::collections::BTreeSet;
 
 /// Builds the failure that opens a new incident.
 pub(super) fn initial_failure(input: &Input, finding: Finding, now: Timestamp) -> Failure {
@@ -257,6 +259,7 @@ fn build_failure(
             quorum_failure,
             criteria,
             was_unconfirmed: finding == Finding::Unconfirmed,
+            members: differing_regions(evaluation),
             ..Details::default()
         },
         notify: NotifyPolicy::Explicit(notification),
@@ -265,6 +268,13 @@ fn build_failure(
             explain_notification_decision(notification, finding, skip_reason),
         ],
     }
+}
+
+/// Returns the regions that a mismatch's summary names, which change as a rollout progresses.
+fn differing_regions(evaluation: &Evaluation) -> BTreeSet<String> {
+    let values = evaluation.regions.iter().map(RegionValue::from);
+    let split = evaluation.cause.as_deref().and_then(|cause| Split::find(cause, values));
+    split.into_iter().flat_map(|split| split.minority).map(str::to_owned).collect()
 }
 
 fn explain_notification_decision(

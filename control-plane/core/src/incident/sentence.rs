@@ -1,6 +1,7 @@
 //! Builds the human-readable summaries of incidents.
 
 use super::{CrashLoop, DetectionDelay, Finding, OpenIncident, RecoveryText};
+use crate::agreement::{RegionValue, Split, describe_reason};
 use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB_REGION_NAME;
@@ -15,6 +16,7 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
     let total = evaluation.voting_regions;
     let down_region_names = || region_names(evaluation, RegionState::Down);
     let is_heartbeat = evaluation.regions.iter().any(|region| region.region == JOB_REGION_NAME);
+    let is_mismatch = evaluation.cause.as_deref().and_then(describe_reason).is_some();
 
     let status = match finding {
         Finding::Down | Finding::Degraded if evaluation.is_failure_rate() => {
@@ -30,7 +32,7 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
             return format!("{name}: {rate}, in {regions} of {total} {noun}{down_text}");
         }
         Finding::Down if is_heartbeat => "is down".to_owned(),
-        Finding::Degraded if is_heartbeat => "is degraded".to_owned(),
+        Finding::Degraded if is_heartbeat || is_mismatch => "is degraded".to_owned(),
         Finding::Down if total == 1 => format!("is down in {}", down_region_names()),
         Finding::Down => format!("is down in {} of {total} regions", evaluation.down),
         Finding::Degraded => {
@@ -140,6 +142,9 @@ fn describe_missing_data(evaluation: &Evaluation) -> String {
 /// Describes the error observed by a region with the given `cause`, preferring regions that are
 /// down over those that are degraded.
 pub(super) fn describe_cause(cause: &str, regions: &[RegionView]) -> String {
+    if let Some(split) = Split::find(cause, regions.iter().map(RegionValue::from)) {
+        return split.describe();
+    }
     let matching_regions = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = matching_regions.min_by_key(|region| region.state != RegionState::Down);
     summarise_failure(

@@ -1,6 +1,7 @@
 //! The range of normal response times for a series.
 
 use super::{DetectorConfig, Sample};
+use crate::time::Micros;
 use prost::Message;
 
 /// The upper limit for normal response times is at least `median + SPREAD_FACTOR * (p90 - median)`,
@@ -21,6 +22,13 @@ pub struct Band {
 }
 
 impl Band {
+    /// Returns the median of each phase that occurs, indexed by [`super::Phase`].
+    pub fn phase_medians(&self) -> [Option<Micros>; 5] {
+        std::array::from_fn(|index| {
+            self.phases.get(index).copied().filter(|micros| *micros > 0).map(Micros::from_micros)
+        })
+    }
+
     pub(super) fn from_samples(samples: &[Sample], config: &DetectorConfig) -> Self {
         let quantile = |percent: usize, duration: &dyn Fn(&Sample) -> i64| {
             let mut values: Vec<i64> = samples.iter().map(duration).collect();

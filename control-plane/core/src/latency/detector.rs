@@ -44,6 +44,11 @@ impl Detector {
         self.band.as_ref()
     }
 
+    /// Returns when the oldest check in the baseline was due.
+    pub fn oldest_sample_at(&self) -> Option<Timestamp> {
+        self.window.first().map(|sample| Timestamp::from_millis(sample.at))
+    }
+
     /// Returns how many checks may run before the detector must be updated, even if none is slow.
     ///
     /// Normal checks matter in two cases: a baseline built from few samples may be too lenient, and

@@ -6,6 +6,7 @@
 use super::message::sanitise_line;
 use super::reasons::{reason_label, summarise_cause};
 use super::{Notice, NoticeGroup, NoticeKind};
+use crate::agreement;
 use crate::correlation::AGENT_OFFLINE;
 use crate::heartbeat::JOB_REGION_NAME;
 use crate::time_text::format_elapsed;
@@ -145,7 +146,9 @@ fn topic(notice: &Notice) -> String {
         return name + &cause.unwrap_or_default();
     }
 
-    match (describe_cause(notice), describe_extent(notice)) {
+    // A mismatch degrades every region, and its description already says which of them differ.
+    let is_mismatch = notice.cause.as_deref().and_then(agreement::describe_reason).is_some();
+    match (describe_cause(notice), describe_extent(notice).filter(|_| !is_mismatch)) {
         (Some(cause), Some(extent)) => format!("{name}: {cause} in {extent}"),
         (Some(text), None) | (None, Some(text)) => format!("{name}: {text}"),
         (None, None) => sanitise_line(&notice.summary),

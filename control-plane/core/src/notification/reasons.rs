@@ -2,7 +2,7 @@
 
 use super::NoticeRegion;
 use super::failure_summary::summarise;
-use crate::agreement;
+use crate::agreement::{self, RegionValue, Split};
 use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOKEN_SERVER_REASON, TOO_FEW_REGIONS};
 use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::failure::FailureDetails;
@@ -138,6 +138,15 @@ pub fn summarise_failure(
 /// Summarises the failure reported by a region whose reason is `cause`.
 pub fn summarise_cause(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> {
     let cause = cause?;
+    let values = regions.iter().map(|region| RegionValue {
+        region: &region.region,
+        reason: region.reason.as_deref(),
+        value: region.message.as_deref(),
+    });
+    if let Some(split) = Split::find(cause, values) {
+        return Some(split.describe());
+    }
+
     let matching_regions = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = matching_regions.min_by_key(|region| region.state != "down");
     Some(summarise_failure(

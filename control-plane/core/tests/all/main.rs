@@ -15,6 +15,7 @@ mod explain;
 mod failure_rate;
 mod first_checks;
 mod fixtures;
+mod gaps;
 mod hours;
 mod incident;
 mod late_results;

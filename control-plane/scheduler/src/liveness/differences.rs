@@ -20,6 +20,9 @@ use std::time::Duration;
 
 /// How far a region's results may lag behind those of the other regions.
 const MAX_REGION_LAG: TimeDelta = TimeDelta::from_mins(1);
+/// Maximum time between comparisons during a mismatch, so that a delayed alert reflects the latest
+/// checks.
+const MISMATCH_INTERVAL: TimeDelta = TimeDelta::from_secs(10);
 /// Maximum time spent on comparisons per run.
 const TIME_BUDGET: Duration = Duration::from_millis(500);
 
@@ -132,6 +135,9 @@ impl RegionComparison<'_> {
             difference =
                 compare(self.spec, self.revision, aspect, &readings, previous_difference, self.now);
             if difference.is_some() {
+                if step == 1 {
+                    delay = delay.min(MISMATCH_INTERVAL);
+                }
                 break;
             }
         }

@@ -2,6 +2,7 @@
 
 use crate::series::Series;
 use crate::{Row, StoreError, Tx, damage, encode_json_bytes, encode_json_rows, params};
+use hyperverge_control_core::differences::BaselineDelay;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{
     Band, Baseline, Detector, DetectorConfig, ObservedCertificate,
@@ -119,10 +120,12 @@ pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSerie
 /// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
 pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
     let update_baselines = crate::with_rows_sql!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
-            target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
+            target_revision bigint, limit_us bigint, expires_s bigint, since bigint,
+            delay_us bigint, delay_since bigint],
         "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
             target_revision = l.target_revision, limit_us = l.limit_us,
-            certificate_expires_s = l.expires_s, certificate_since = l.since
+            certificate_expires_s = l.expires_s, certificate_since = l.since,
+            delay_us = l.delay_us, delay_since = l.delay_since
         FROM listed l WHERE bands.series = l.series",
         hint "bands.series IN (SELECT series FROM listed)");
     let upsert_detectors = crate::with_rows_sql!(tx, "$1", [series bigint, body bytea],
@@ -132,10 +135,13 @@ pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Resul
     let rows = encode_json_rows(updates.iter().map(|(series, baseline, next_update_at)| {
         let (expires_s, since) =
             baseline.certificate.map(|cert| (cert.expires_s, cert.since)).unzip();
+        let delay = BaselineDelay::from_detector(&baseline.detector);
         json!({
             "series": series, "visit_at": next_update_at, "read_until_us": baseline.read_until_us,
             "target_revision": baseline.target_revision, "expires_s": expires_s, "since": since,
             "limit_us": baseline.detector.band().map(|band| band.limit),
+            "delay_us": delay.map(|baseline| baseline.delay),
+            "delay_since": delay.map(|baseline| baseline.since),
         })
     }));
     tx.execute(update_baselines, params![rows]).await?;

@@ -3,15 +3,20 @@
 use super::{baselines, slowdowns};
 use crate::{Row, StoreError, Tx, params, results, states};
 use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, view};
-use hyperverge_control_core::differences::{ComparedMonitor, ComparedRegion};
+use hyperverge_control_core::differences::{
+    BaselineDelay, Breakdown, CheckTimings, ComparedMonitor, ComparedRegion, MIN_OUTLIER_DELAY,
+    attributable_requests,
+};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::latency::ObservedCertificate;
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::Phases;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Returns up to `limit` monitors that are failing in some regions, are slow, or have different
-/// certificates across regions.
+/// content, certificates or baselines across regions.
 pub async fn find_divergent_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -26,11 +31,15 @@ pub async fn find_divergent_monitors(
                     ON m.organisation_id = r.organisation_id AND m.monitor_id = r.monitor_id
                 WHERE r.organisation_id = $1 AND r.state IN ('down', 'degraded')
                     AND (m.scope IS NULL OR (m.verdict <> 'down' AND r.state = 'down'))
+            UNION ALL SELECT monitor_id, 2 FROM comparisons
+                WHERE organisation_id = $1 AND difference IS NOT NULL
             UNION ALL SELECT s.monitor_id, 3 FROM series s JOIN bands b ON b.series = s.id
                 WHERE s.organisation_id = $1 GROUP BY s.monitor_id
                 HAVING MIN(b.certificate_expires_s) < MAX(b.certificate_expires_s)
+                    OR MAX(b.delay_us) - MIN(b.delay_us) >= $3
         ) AS found GROUP BY monitor_id ORDER BY MIN(place), monitor_id LIMIT $2";
-    tx.fetch_as(SQL, params![organisation_id, limit], |row| row.get("monitor_id")).await
+    let values = params![organisation_id, limit, MIN_OUTLIER_DELAY];
+    tx.fetch_as(SQL, values, |row| row.get("monitor_id")).await
 }
 
 /// Ranks the monitors that had an incident or slowdown in `range`, as known at time `as_of`.
@@ -92,7 +101,9 @@ pub async fn load_monitors(
         let to_compared_region = |monitor_region: &MonitorRegion| {
             let key = (id, monitor_region.region_id?);
             let status = view(monitor_region, Thresholds::from_spec(spec).stale_after, now);
-            let (limit, certificate) = baselines.get(&key).copied().unwrap_or_default();
+            let baseline = baselines.get(&key).copied().unwrap_or_default();
+            let has_mismatch =
+                monitor_region.mismatch_in(&status).is_some_and(|mismatch| !mismatch.is_recovering);
             let check = latest_results.remove(&key);
             let slowdown = open_slowdowns.remove(&key);
             let duration = check.as_ref().and_then(results::CurrentResult::duration);
@@ -107,12 +118,15 @@ pub async fn load_monitors(
                     failure: status.failure,
                     checked_at: check.as_ref().map_or(now, |check| check.started_us.to_millis()),
                     latest_outcome: check.as_ref().map(results::CurrentResult::latest_outcome),
+                    latest_timings: check.as_ref().and_then(|check| check_timings(spec, check)),
                     address: check.and_then(|check| check.address),
                     slowdown: slowdown.and_then(|mut ongoing| ongoing.pop()),
                     is_above_baseline: duration
-                        .zip(limit)
+                        .zip(baseline.limit)
                         .map(|(duration, limit)| duration > limit),
-                    certificate,
+                    certificate: baseline.certificate,
+                    has_mismatch,
+                    baseline_delay: baseline.delay,
                 }
             })
         };
@@ -128,8 +142,23 @@ pub async fn load_monitors(
     Ok(compared_monitors.collect())
 }
 
-/// A series' upper bound for normal response times, and its last observed certificate.
-type BaselineSummary = (Option<Micros>, Option<ObservedCertificate>);
+fn check_timings(spec: &MonitorSpec, check: &results::CurrentResult) -> Option<CheckTimings> {
+    let requests = attributable_requests(spec)? + i64::from(check.redirects);
+    let Phases { resolve, connect, tls, processing, transfer } = check.phases;
+    let phases = [resolve, connect, tls, processing, transfer]
+        .map(|phase| phase.map(|duration| Micros::from_micros(duration.as_micros() as i64)));
+    let has_succeeded = check.duration().is_some();
+    has_succeeded.then(|| CheckTimings { breakdown: Breakdown::from_phases(phases), requests })
+}
+
+/// The parts of a series' baseline that can be read without decoding its detector.
+#[derive(Clone, Copy, Default)]
+struct BaselineSummary {
+    /// The upper bound for normal response times.
+    limit: Option<Micros>,
+    certificate: Option<ObservedCertificate>,
+    delay: Option<BaselineDelay>,
+}
 
 async fn load_baseline_summaries(
     tx: &mut Tx,
@@ -142,7 +171,14 @@ async fn load_baseline_summaries(
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");
     let parse_row = |row: &Row| {
         let key = (row.get("monitor_id")?, row.get("region_id")?);
-        Ok((key, (row.get("limit_us")?, baselines::certificate_from_row(row)?)))
+        let delay: Option<Micros> = row.get("delay_us")?;
+        let since: Option<Timestamp> = row.get("delay_since")?;
+        let summary = BaselineSummary {
+            limit: row.get("limit_us")?,
+            certificate: baselines::certificate_from_row(row)?,
+            delay: delay.zip(since).map(|(delay, since)| BaselineDelay { delay, since }),
+        };
+        Ok((key, summary))
     };
     tx.fetch_all(sql, params![organisation_id, ids.to_vec()]).await?.iter().map(parse_row).collect()
 }

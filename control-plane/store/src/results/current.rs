@@ -48,6 +48,7 @@ pub struct CurrentResult {
     pub phases: Phases,
     pub address: Option<String>,
     pub status: Option<i64>,
+    pub redirects: u32,
     pub certificate_expires_s: Option<i64>,
     /// The wire-encoded `Details`.
     pub details: Option<Vec<u8>>,
@@ -77,7 +78,7 @@ pub async fn load_current(
 ) -> Result<BTreeMap<(MonitorId, RegionId), CurrentResult>, StoreError> {
     let sql = latest_checks_sql!(tx, "g.name, a.agent_id, c.due_us + c.late_us, c.total_us, c.outcome,
             c.reason, c.resolve_us, c.connect_us, c.tls_us, c.processing_us, c.transfer_us,
-            c.address, c.status, c.certificate_expires_s",
+            c.address, c.status, c.redirects, c.certificate_expires_s",
         bytes ["c.details"], uuids ["s.monitor_id", "s.region_id"],
         "series s CROSS JOIN assignments a CROSS JOIN regions g", 
         "+revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision",
@@ -105,6 +106,7 @@ struct CurrentRow {
     transfer: Option<Micros>,
     address: Option<String>,
     status: Option<i64>,
+    redirects: Option<u32>,
     certificate_expires_s: Option<i64>,
     #[serde(deserialize_with = "deserialize_nullable_bytes")]
     details: Option<Vec<u8>>,
@@ -130,6 +132,7 @@ impl CurrentRow {
             ]),
             address: self.address,
             status: self.status,
+            redirects: self.redirects.unwrap_or(0),
             certificate_expires_s: self.certificate_expires_s,
             details: self.details,
         }

@@ -67,18 +67,38 @@ async fn detects_differences_between_regions() -> Result<()> {
 
     poll_until("the mail says who sees what", TIMEOUT, async || {
         let emails = format!("{:?}", testbed.receiver()?.emails()?);
-        let expected = ["differs between regions", "us-east: degraded (", "eu-west: degraded ("];
+        let expected = ["differs ", "us-east: degraded (", "eu-west: degraded ("];
         let is_complete = expected.iter().all(|text| emails.contains(text));
         Ok(if is_complete { PollStatus::Ready(()) } else { PollStatus::Pending(emails) })
     })
     .await?;
     ensure!(testbed.monitor_incidents(&round_robin).await?.is_empty(), "names may answer in turn");
 
+    check_delayed_alert(&testbed, https_spec("body")).await?;
+
     divergent_agents.converge();
     for monitor in [&certificate, &version, &body, &dns_answers] {
         testbed.wait_until_up(monitor, 3, TIMEOUT).await?;
     }
     testbed.finish().await
+}
+
+/// Checks that a mismatch's alert names the region, and doesn't wait for a check to fail once
+/// `notify_after` has passed.
+async fn check_delayed_alert(testbed: &Testbed, mut spec: Value) -> Result<()> {
+    spec["policy"] = json!({ "notify_after": "10s" });
+    testbed.create_monitor("rollout", "1s", spec).await?;
+    poll_until("the delayed alert is sent", TIMEOUT, async || {
+        let emails = format!("{:?}", testbed.receiver()?.emails()?);
+        let is_sent = emails.contains("rollout") && emails.contains("body differs in us-east");
+        Ok(if is_sent { PollStatus::Ready(()) } else { PollStatus::Pending(emails) })
+    })
+    .await?;
+
+    let listed: Value = testbed.client.get("region-differences?monitor=rollout").await?;
+    let item = &listed["items"][0];
+    ensure!(item["kind"] == "mismatch" && item["region"] == "us-east", "{listed}");
+    Ok(())
 }
 
 /// Waits until every region is degraded with `reason`, and only `us-east` has a different message.

@@ -36,9 +36,9 @@ pub(super) struct DifferencesQuery {
     label: Option<String>,
 }
 
-/// Lists current problems found by comparing each monitor's regions: failures first, then latency
-/// anomalies, then outdated certificates. Monitors with the same region and cause are grouped into
-/// one item.
+/// Lists current problems found by comparing each monitor's regions: failures first, then
+/// mismatches, slowdowns, outdated certificates and outliers. Monitors with the same region and
+/// cause are grouped into one item.
 #[utoipa::path(get, path = "/region-differences", tag = "fleet", operation_id = "list_region_differences",
     params(PageQuery, DifferencesQuery), responses((status = 200, body = Page<types::RegionDifference>)))]
 pub(super) async fn list(

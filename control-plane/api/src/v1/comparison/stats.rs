@@ -4,6 +4,7 @@ use crate::Timestamp as ApiTimestamp;
 use crate::limits::MAX_LISTED_SLOWDOWNS;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{RegionState, Thresholds, view};
+use hyperverge_control_core::differences::{Gap, RegionTimings, find_gaps};
 use hyperverge_control_core::evaluation::MonitorWithRegions;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{Band, Slowdown};
@@ -12,7 +13,7 @@ use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_control_store::latency::{baselines, slowdowns};
 use hyperverge_control_store::results::{self, CurrentResult};
 use hyperverge_control_store::{StoreError, Tx, charts, damage, series};
-use hyperverge_protocol::outcome::Details;
+use hyperverge_protocol::outcome::{Details, TlsFacts};
 use hyperverge_protocol::wire;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -26,6 +27,18 @@ struct RegionData<'a> {
     baseline: Option<&'a Band>,
     slowdowns: &'a [Slowdown],
     latest_result: Option<&'a CurrentResult>,
+}
+
+impl RegionData<'_> {
+    fn timings<'a>(&'a self, name: &'a str) -> RegionTimings<'a> {
+        let successful_check = self.latest_result.filter(|check| check.duration().is_some());
+        RegionTimings {
+            name,
+            totals: &self.totals,
+            redirects: successful_check.map(|check| check.redirects),
+            address: successful_check.and_then(|check| check.address.as_deref()),
+        }
+    }
 }
 
 pub(super) async fn load(
@@ -61,8 +74,14 @@ pub(super) async fn load(
         }
 
         data_by_region.retain(|_, data| data.state.is_some() || data.totals.checks > 0);
-        let regions =
-            data_by_region.into_iter().map(|(region, data)| region_stats(region, data)).collect();
+        let timings: Vec<_> =
+            data_by_region.iter().map(|(region, data)| data.timings(region)).collect();
+        let gaps = find_gaps(&monitor.spec, &timings);
+        let regions = data_by_region
+            .into_iter()
+            .zip(gaps)
+            .map(|((region, data), gap)| region_stats(region, data, gap))
+            .collect();
         items.push(types::MonitorComparison {
             monitor_id: monitor_id.as_uuid(),
             monitor: monitor.spec.name.clone(),
@@ -72,9 +91,10 @@ pub(super) async fn load(
     Ok(items)
 }
 
-fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
+fn region_stats(region: String, data: RegionData<'_>, gap: Option<Gap>) -> types::RegionStats {
     let RegionData { state, totals, baseline: band, slowdowns, latest_result } = data;
     let latest_state = latest_result.map(|check| check.latest_outcome().state);
+    let details = latest_result.and_then(decode_details).unwrap_or_default();
     let checks = u64::from(totals.checks);
     let failed = u64::from(totals.failed);
     let median_ratio = totals
@@ -106,21 +126,47 @@ fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
         band: band.map(|baseline| types::LatencyBand {
             usual: micros_to_millis(Micros::from_micros(baseline.median)),
             limit: micros_to_millis(Micros::from_micros(baseline.limit)),
-            phases: phases_from_micros(std::array::from_fn(|index| {
-                baseline
-                    .phases
-                    .get(index)
-                    .copied()
-                    .filter(|micros| *micros > 0)
-                    .map(Micros::from_micros)
-            })),
+            phases: phases_from_micros(baseline.phase_medians()),
         }),
         change: latency_ratio.map(|ratio| (ratio * 100.0).round() / 100.0),
         slowdowns: slowdowns.iter().map(slowdown_response).collect(),
         checked_at: latest_result.map(|check| ApiTimestamp::from(check.started_us.to_millis())),
         address: latest_result.and_then(|check| check.address.clone()),
-        certificate: latest_result.and_then(extract_certificate),
+        gap: gap.map(gap_response),
+        latest: latest_result.and_then(|check| latest_response(check, &details)),
+        certificate: latest_result.and_then(|check| extract_certificate(check, details.tls)),
     }
+}
+
+fn gap_response(gap: Gap) -> types::RegionGap {
+    let causes = gap.causes.iter().map(|excess| types::GapCause {
+        cause: excess.cause.to_string(),
+        extra: micros_to_millis(excess.extra),
+    });
+    types::RegionGap {
+        causes: causes.collect(),
+        label: gap.label(),
+        extra: micros_to_millis(gap.extra),
+        compared_with: gap.compared_with,
+        summary: gap.summary,
+    }
+}
+
+fn latest_response(check: &CurrentResult, details: &Details) -> Option<types::LatestResponse> {
+    let non_empty = |version: &String| (!version.is_empty()).then(|| version.clone());
+    let status = check.status.and_then(|status| u16::try_from(status).ok());
+    let tls_version = details.tls.as_ref().and_then(|tls| non_empty(&tls.version));
+    (status.is_some() || tls_version.is_some()).then(|| types::LatestResponse {
+        status,
+        redirects: status.map(|_| check.redirects),
+        http_version: details.http.as_ref().and_then(|http| non_empty(&http.version)),
+        tls_version,
+    })
+}
+
+fn decode_details(check: &CurrentResult) -> Option<Details> {
+    let details = damage::decode::<wire::Details>("details", check.details.as_deref()?)?;
+    Some(Details::from_wire(&details))
 }
 
 fn slowdown_response(slowdown: &Slowdown) -> types::Slowdown {
@@ -135,13 +181,12 @@ fn slowdown_response(slowdown: &Slowdown) -> types::Slowdown {
     }
 }
 
-fn extract_certificate(check: &CurrentResult) -> Option<types::SeenCertificate> {
+fn extract_certificate(
+    check: &CurrentResult,
+    tls: Option<TlsFacts>,
+) -> Option<types::SeenCertificate> {
     let expires_at = ApiTimestamp(check.certificate_expires_s?.saturating_mul(1_000));
-    let details = check
-        .details
-        .as_deref()
-        .and_then(|bytes| damage::decode::<wire::Details>("details", bytes));
-    let tls = details.and_then(|details| Details::from_wire(&details).tls).unwrap_or_default();
+    let tls = tls.unwrap_or_default();
     let [subject, issuer, fingerprint] =
         [tls.subject, tls.issuer, tls.fingerprint].map(|text| (!text.is_empty()).then_some(text));
     Some(types::SeenCertificate { subject, issuer, fingerprint, expires_at })
