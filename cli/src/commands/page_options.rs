@@ -51,6 +51,15 @@ pub(super) const FLAGS: &[Flag] = &[
     )
     .format(Format::Repeated(parse::text))
     .only_for(Verb::Edit),
+    Flag::new(
+        "show-warnings",
+        "COMPONENT",
+        "Show this component as degraded while a monitor has a warning. Can be repeated",
+    )
+    .format(Format::Repeated(parse::text)),
+    Flag::new("hide-warnings", "COMPONENT", "Stop showing this component's warnings")
+        .format(Format::Repeated(parse::text))
+        .only_for(Verb::Edit),
     Flag::switch("publish", true, "Make the page visible to visitors")
         .field("published")
         .aliases(&["published", "public"]),
@@ -126,7 +135,10 @@ pub(super) fn update_components(body: &mut Value, current: &Value) -> Result<()>
     let added: Option<Vec<Value>> = serde_json::from_value(fields::take(body, "add_component"))?;
     let removed: Option<Vec<String>> =
         serde_json::from_value(fields::take(body, "remove_component"))?;
-    if monitors.is_none() && states.is_none() && added.is_none() && removed.is_none() {
+    let shown: Option<Vec<String>> = serde_json::from_value(fields::take(body, "show_warnings"))?;
+    let hidden: Option<Vec<String>> = serde_json::from_value(fields::take(body, "hide_warnings"))?;
+    let name_lists = [&monitors, &states, &removed, &shown, &hidden];
+    if added.is_none() && name_lists.into_iter().all(Option::is_none) {
         return Ok(());
     }
 
@@ -156,6 +168,11 @@ pub(super) fn update_components(body: &mut Value, current: &Value) -> Result<()>
     for text in states.unwrap_or_default() {
         let (name, state) = text.rsplit_once('=').unwrap_or((&text, ""));
         find_component(&mut parts, &mut groups, name)?["state"] = json!(api_state(state));
+    }
+    for (names, show_warnings) in [(shown, true), (hidden, false)] {
+        for name in names.unwrap_or_default() {
+            find_component(&mut parts, &mut groups, &name)?["show_warnings"] = json!(show_warnings);
+        }
     }
 
     body["parts"] = parts.into();

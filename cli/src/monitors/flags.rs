@@ -64,6 +64,13 @@ pub(crate) const CHECK_FLAGS: &[Flag] = &[
     Flag::new("assert", "EXPRESSION", "Assertion on the response. Can be repeated")
         .format(Format::Repeated(parse::text)),
     Flag::new(
+        "warn-assert",
+        "EXPRESSION",
+        "Assertion that warns instead of failing. Can be repeated",
+    )
+    .field("warn.assert")
+    .format(Format::Repeated(parse::text)),
+    Flag::new(
         "max-response-time",
         "DURATION",
         "Fail if the response takes longer than this, such as 500ms",

@@ -101,17 +101,23 @@ pub struct StatusPageComponent {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(example = "automatic"))]
     pub state: ComponentStateOverride,
+    /// Whether the component shows degraded performance while one of its monitors has a warning,
+    /// for example from `warn.assert` or `warn.latency`. Certificate and domain expiry warnings are
+    /// never shown. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub show_warnings: bool,
 }
 
 impl From<StatusPageComponent> for Component {
-    fn from(StatusPageComponent { name, monitors, state }: StatusPageComponent) -> Self {
-        Self { name, monitors, state }
+    fn from(component: StatusPageComponent) -> Self {
+        let StatusPageComponent { name, monitors, state, show_warnings } = component;
+        Self { name, monitors, state, show_warnings }
     }
 }
 
 impl From<Component> for StatusPageComponent {
-    fn from(Component { name, monitors, state }: Component) -> Self {
-        Self { name, monitors, state }
+    fn from(Component { name, monitors, state, show_warnings }: Component) -> Self {
+        Self { name, monitors, state, show_warnings }
     }
 }
 

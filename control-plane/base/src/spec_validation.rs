@@ -32,14 +32,27 @@ pub fn validate(spec: &MonitorSpec, stored_spec: Option<&MonitorSpec>) -> Vec<Fi
         errors.extend(validate_ca_certificates(&spec.tls));
     }
 
-    for (index, source) in spec.assert.iter().enumerate().take(MAX_ASSERTIONS) {
-        let is_new = stored_spec.is_none_or(|stored| !stored.assert.contains(source));
+    errors.extend(validate_assertions("assert", |spec| &spec.assert, spec, stored_spec));
+    errors.extend(validate_assertions("warn.assert", |spec| &spec.warn.assert, spec, stored_spec));
+    errors
+}
+
+/// Checks the types in the new expressions of `field`, which `sources` reads from a monitor.
+fn validate_assertions(
+    field: &str,
+    sources: fn(&MonitorSpec) -> &[String],
+    spec: &MonitorSpec,
+    stored_spec: Option<&MonitorSpec>,
+) -> Vec<FieldProblem> {
+    let mut errors = Vec::new();
+    for (index, source) in sources(spec).iter().enumerate().take(MAX_ASSERTIONS) {
+        let is_new = stored_spec.is_none_or(|stored| !sources(stored).contains(source));
         if !is_new {
             continue;
         }
         let expression = Expression::parse(source, spec.kind).ok();
         let type_mismatch = expression.and_then(|expression| expression.find_type_mismatch());
-        let field = format!("assert[{index}]");
+        let field = format!("{field}[{index}]");
         errors.extend(type_mismatch.map(|mismatch| FieldProblem::new(field, mismatch.to_string())));
     }
     errors

@@ -191,8 +191,8 @@ impl Fact {
         }
     }
 
-    /// Returns `true` if the value may appear in messages. Bodies never do, because they can
-    /// contain anything.
+    /// Returns `true` if any value of this variable may appear in messages. A body can contain
+    /// anything, so it only appears if it is a single status word.
     pub(super) fn is_displayable(self) -> bool {
         !matches!(self, Self::Body | Self::TcpReceived)
     }

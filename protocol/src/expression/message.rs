@@ -8,7 +8,7 @@ use super::times::format_duration;
 use super::value::{Map, Value};
 use crate::date::rfc3339;
 use crate::failure::FailureMessage;
-use crate::redaction::excerpt;
+use crate::redaction::{excerpt, is_status_word};
 
 /// Maximum number of characters of an expression to include in a message.
 const MAX_SOURCE_CHARS: usize = 200;
@@ -31,7 +31,8 @@ pub(super) fn assertion_failed(source: &str, root: &Node, facts: &Facts<'_>) -> 
         let label = format!("{separator}{path} is ");
         message = match evaluate(node, facts) {
             Ok(Value::Text(text))
-                if node.static_path_root().is_none_or(|fact| fact.is_displayable()) =>
+                if node.static_path_root().is_none_or(|fact| fact.is_displayable())
+                    || is_status_word(text.as_str().trim()) =>
             {
                 let value = excerpt(text.as_str(), MAX_VALUE_CHARS);
                 message.append(&label).append("\"").append_value(&path, &value).append("\"")

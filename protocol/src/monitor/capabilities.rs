@@ -21,6 +21,7 @@ const CAP_EACH_ADDRESS: &str = "network:each-address";
 const CAP_GRPC_METADATA: &str = "grpc:metadata";
 const CAP_GRAPHQL_OPERATION: &str = "http:graphql-operation";
 const CAP_UDP_RETRANSMIT: &str = "udp:retransmit";
+const CAP_WARN_ASSERT: &str = "warn:assert";
 /// Covers OAuth 2.0 tokens, request signing, schemas, measurements, placeholders, and the related
 /// flow and expression features.
 const CAP_APIS_V1: &str = "apis:1";
@@ -29,7 +30,7 @@ const CAP_APIS_V1: &str = "apis:1";
 const CAP_APIS_V2: &str = "apis:2";
 
 /// All feature capabilities. Agents of the current version support every one.
-pub const FEATURES: [&str; 13] = [
+pub const FEATURES: [&str; 14] = [
     CAP_APIS_V1,
     CAP_APIS_V2,
     CAP_ASSERTION_VARIABLES_V2,
@@ -43,6 +44,7 @@ pub const FEATURES: [&str; 13] = [
     CAP_REDIRECTS_WITHIN,
     CAP_GRAPHQL_OPERATION,
     CAP_UDP_RETRANSMIT,
+    CAP_WARN_ASSERT,
 ];
 
 impl MonitorSpec {
@@ -73,6 +75,7 @@ impl MonitorSpec {
             (CAP_BODY_HASH, compares_bodies),
             (CAP_GRAPHQL_OPERATION, selects_operation),
             (CAP_UDP_RETRANSMIT, self.udp.retransmit),
+            (CAP_WARN_ASSERT, !warn.assert.is_empty()),
             (CAP_NODE_HEADER, self.http.node_header.is_some()),
             (CAP_EACH_ADDRESS, self.network.each_address),
             (CAP_GRPC_METADATA, !self.grpc.metadata.is_empty()),

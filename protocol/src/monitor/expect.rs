@@ -110,6 +110,10 @@ pub struct Warn {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
     pub schema: Option<serde_json::Value>,
+    /// CEL expressions, written like those in the monitor's `assert`. A check is `degraded` if any of
+    /// them is false or can't be evaluated.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub assert: Vec<String>,
 }
 
 impl Default for Expect {

@@ -98,6 +98,7 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, is_set) in [
         ("regions", !spec.runs_in_all_regions()),
         ("assert", !spec.assert.is_empty()),
+        ("warn.assert", !spec.warn.assert.is_empty()),
         ("invert", spec.invert),
     ] {
         let message = "is not supported for heartbeat monitors, which receive pings instead of running \

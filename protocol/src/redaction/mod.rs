@@ -28,6 +28,7 @@ pub use message::{AssertionValue, ShownValue};
 pub(crate) use message::{redact_prose, redact_value};
 pub use response::{redact_answer, redact_response};
 pub use response_secrets::is_credential;
+pub(crate) use response_secrets::is_status_word;
 pub use row::{redact_failed_row, redact_row, redact_sample};
 
 use crate::limits::MAX_HEADER_BYTES;

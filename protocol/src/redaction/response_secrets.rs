@@ -292,7 +292,10 @@ pub(super) fn is_status_value(value: &str) -> bool {
     let json = serde_json::from_str(value).unwrap_or_else(|_| Value::from(value));
     let mut strings = Vec::new();
     collect_strings(&json, &mut strings);
-    let is_status_word =
-        |text: &&str| STATUS_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word));
-    !strings.is_empty() && strings.iter().all(is_status_word)
+    !strings.is_empty() && strings.into_iter().all(is_status_word)
+}
+
+/// Returns `true` for a word such as `Degraded`, which is safe to show wherever it appears.
+pub(crate) fn is_status_word(text: &str) -> bool {
+    STATUS_WORDS.iter().any(|word| text.eq_ignore_ascii_case(word))
 }

@@ -187,7 +187,7 @@ def reporting_cases() -> list[ResourceCase]:
         "links": [{"title": "Help", "url": TARGET_URL}],
         "response_times": [{"region": "east", "label": "East"}],
         "outage_delay": "5m",
-        "parts": [{"name": "Support", "state": "disrupted"}],
+        "parts": [{"name": "Support", "state": "disrupted", "show_warnings": True}],
         "groups": [{"name": "Web", "parts": [{"name": "Shop", "monitors": ["shop"]}]}],
     }
     post = {"page": "main", "title": "Checkout", "parts": ["Shop"]}

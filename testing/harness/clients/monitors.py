@@ -69,6 +69,7 @@ HTTP_OPTIONS: Json = {
         "certificate_days": 20,
         "chain_days": 10,
         "headers": {"age": "0"},
+        "assert": ["response.status == 200"],
         "schema": SCHEMA,
     },
     "policy": {

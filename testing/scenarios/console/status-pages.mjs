@@ -150,6 +150,7 @@ async function createPage(page, site) {
   await page.frameLocator("iframe").getByText("Degraded performance").first().waitFor(WAIT_OPTIONS);
 
   await control(page, "Status").selectOption("automatic");
+  await page.getByLabel("Show warnings").check();
   for (const label of ["IP allowlist", "Allow embedding on"]) await typeHintExample(page, label);
   await control(page, "Logo").setInputFiles({
     name: "logo.svg",
@@ -162,8 +163,8 @@ async function createPage(page, site) {
   await submit(page, "Save");
   const { parts, groups, response_times } = await latestItem("status-pages");
   assert.deepEqual(
-    [parts[0].monitors, groups, response_times],
-    [["cards", "db"], [], [{ region: "eu-west", label: "Europe" }]],
+    [parts[0].monitors, parts[0].show_warnings, groups, response_times],
+    [["cards", "db"], true, [], [{ region: "eu-west", label: "Europe" }]],
   );
 
   await saveUnchanged(page, "/status/store", "status-pages");

@@ -1,5 +1,5 @@
-//! Evaluates a monitor's `assert` and `measure` expressions, and a flow step's `take` and `until`
-//! expressions.
+//! Evaluates a monitor's `assert`, `warn.assert` and `measure` expressions, and a flow step's `take`
+//! and `until` expressions.
 
 use super::Violation;
 use hyperverge_protocol::expression::{CompileError, Expression, Facts, ResponseUsage};
@@ -14,7 +14,8 @@ type NamedExpressions = Vec<(String, Expression)>;
 
 #[derive(Debug)]
 pub(super) struct Assertions {
-    expressions: Vec<Expression>,
+    required: Vec<Expression>,
+    warnings: Vec<Expression>,
     measurements: NamedExpressions,
     /// Expressions that extract values for later steps of a flow.
     extractions: NamedExpressions,
@@ -29,7 +30,7 @@ impl Assertions {
         let field_error =
             |field: String| move |error: CompileError| FieldProblem::new(field, error.to_string());
         let compile_condition =
-            |field, source| Expression::parse(source, spec.kind).map_err(field_error(field));
+            |field, source: &str| Expression::parse(source, spec.kind).map_err(field_error(field));
         let compile_named = |field: &str, sources: &BTreeMap<String, String>| {
             let compile = |(name, source): (&String, &String)| {
                 let value = Expression::parse_value(source, spec.kind);
@@ -37,14 +38,18 @@ impl Assertions {
             };
             sources.iter().map(compile).collect::<Result<NamedExpressions, FieldProblem>>()
         };
+        let compile_list = |field: &str, sources: &[String]| {
+            let sources = sources.iter().enumerate();
+            sources
+                .map(|(index, source)| compile_condition(format!("{field}[{index}]"), source))
+                .collect::<Result<Vec<Expression>, FieldProblem>>()
+        };
 
-        let sources = spec.assert.iter().enumerate();
-        let expressions =
-            sources.map(|(index, source)| compile_condition(format!("assert[{index}]"), source));
         let step = if spec.kind == Kind::Http { spec.flow.steps.first() } else { None };
         let until = step.and_then(|step| step.until.as_ref());
         Ok(Self {
-            expressions: expressions.collect::<Result<_, _>>()?,
+            required: compile_list("assert", &spec.assert)?,
+            warnings: compile_list("warn.assert", &spec.warn.assert)?,
             measurements: compile_named("measure", &spec.measure)?,
             extractions: step.map_or(Ok(Vec::new()), |step| compile_named("take", &step.take))?,
             until_condition: until
@@ -56,8 +61,9 @@ impl Assertions {
     pub(super) fn required_inputs(&self) -> ResponseUsage {
         let named_expressions =
             self.measurements.iter().chain(&self.extractions).map(|(_, expression)| expression);
+        let assertions = self.required.iter().chain(&self.warnings);
         let expressions =
-            self.expressions.iter().chain(named_expressions).chain(self.until_condition.as_deref());
+            assertions.chain(named_expressions).chain(self.until_condition.as_deref());
         expressions.map(Expression::response_usage).fold(
             ResponseUsage::default(),
             |combined, inputs| ResponseUsage {
@@ -67,20 +73,33 @@ impl Assertions {
         )
     }
 
-    /// Returns the index of the first assertion that requires something to be absent from the body.
-    pub(super) fn first_negative_assertion(&self) -> Option<usize> {
-        self.expressions.iter().position(Expression::has_negated_body_test)
+    /// Returns the field of the first assertion that requires something to be absent from the body.
+    pub(super) fn first_negative_assertion(&self) -> Option<String> {
+        let find = |field: &str, expressions: &[Expression]| {
+            let index = expressions.iter().position(Expression::has_negated_body_test)?;
+            Some(format!("{field}[{index}]"))
+        };
+        find("assert", &self.required).or_else(|| find("warn.assert", &self.warnings))
     }
 
     pub(super) fn check_required(&self, facts: &Facts<'_>) -> Result<(), Violation> {
-        self.expressions
+        self.required
             .iter()
             .try_for_each(|expression| expression.verify(facts).map_err(assertion_failure))
     }
 
-    /// Returns `true` if all assertions that read the body pass.
+    pub(super) fn check_warnings(&self, facts: &Facts<'_>) -> Result<(), Violation> {
+        facts.renew_budget();
+        self.warnings
+            .iter()
+            .try_for_each(|expression| expression.verify(facts))
+            .map_err(|message| Violation::degraded(Reason::Assertion, message))
+    }
+
+    /// Returns `true` if all required assertions that read the body pass. Warnings are left out, so
+    /// that they can't keep a stream open until the check times out.
     pub(super) fn body_assertions_pass(&self, facts: &Facts<'_>) -> bool {
-        self.expressions
+        self.required
             .iter()
             .all(|expression| !expression.response_usage().body || expression.verify(facts).is_ok())
     }

@@ -114,12 +114,12 @@ impl BodyRules {
     pub(super) fn check_warnings(
         &self,
         response: &ResponseData<'_>,
-        negative_assertion: Option<usize>,
+        negative_assertion: Option<String>,
     ) -> Result<(), Violation> {
         let forbidden_description = match (&self.forbidden_text, negative_assertion) {
             _ if !response.is_truncated => return Ok(()),
             (Some(text), _) => format!("the forbidden text {}", quote(text.needle())),
-            (None, Some(index)) => format!("content that fails `assert[{index}]`"),
+            (None, Some(field)) => format!("content that fails `{field}`"),
             (None, None) => return Ok(()),
         };
         let message = format!(

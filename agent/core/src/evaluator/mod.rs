@@ -6,10 +6,11 @@
 //! 1. `expect`: status (before the body is read), headers, body (`body`, `body_without`,
 //!    `body_regex`), GraphQL errors, schema, DNS response, certificate, loss, jitter, latency.
 //! 2. `assert`, in the order given in the monitor.
-//! 3. `warn`: truncated body, headers, schema, DNS response, certificate, loss, jitter, latency.
+//! 3. `warn`: assertions, truncated body, headers, schema, DNS response, certificate, loss, jitter,
+//!    latency. Assertions come first, so that a long-lasting certificate warning can't hide them.
 //!
-//! Messages give the expected and actual values. Apart from GraphQL errors, they never quote the
-//! response body, which may contain secrets.
+//! Messages give the expected and actual values. Apart from GraphQL errors and status words such as
+//! `Degraded`, they never quote the response body, which may contain secrets.
 //!
 //! To add a rule, create a module with a type whose `new` reads the monitor spec, whose
 //! `check_required` fails the check, and whose `check_warnings` degrades it. Then add it to
@@ -276,6 +277,7 @@ impl Evaluator {
         self.latency.check_required(observation)?;
         self.assertions.check_required(facts)?;
 
+        self.assertions.check_warnings(facts)?;
         self.body.check_warnings(
             response,
             response.is_truncated.then(|| self.assertions.first_negative_assertion()).flatten(),
@@ -331,7 +333,7 @@ mod tests {
     #[test]
     fn failure_rules_take_precedence_over_warning_rules() {
         let expect = json!({ "body": "x", "certificate_days": 20, "latency": "400ms" });
-        let warn = json!({ "certificate_days": 30, "latency": "300ms" });
+        let warn = json!({ "assert": ["false"], "certificate_days": 30, "latency": "300ms" });
         let mut spec = json!({ "expect": expect, "assert": ["false"], "warn": warn });
         let fail = Outcome::Fail;
         let degraded = Outcome::Degraded;
@@ -340,6 +342,7 @@ mod tests {
             ("expect", "certificate_days", Some((fail, Reason::CertificateDays))),
             ("expect", "latency", Some((fail, Reason::Latency))),
             ("assert", "", Some((fail, Reason::Assertion))),
+            ("warn", "assert", Some((degraded, Reason::Assertion))),
             ("warn", "certificate_days", Some((degraded, Reason::CertificateDays))),
             ("warn", "latency", Some((degraded, Reason::Latency))),
         ] {
@@ -371,6 +374,8 @@ mod tests {
         let status = json!({ "assert": ["response.status == 200"] });
         assert_eq!(options_for(status), options(BodyCapture::Count, false));
         let body_and_headers = json!({ "assert": ["response.json().a == response.headers.b"] });
+        let warning = json!({ "warn": body_and_headers });
+        assert_eq!(options_for(warning), options(BodyCapture::Buffer, true));
         assert_eq!(options_for(body_and_headers), options(BodyCapture::Buffer, true));
     }
 }

@@ -38,6 +38,7 @@ export const MONITOR_SETTINGS: readonly (readonly [
     "assert",
     "assert, assertion, JSON, JSON query, JSONPath, JSON path, condition, conditions, CEL, validation",
   ],
+  ["Warning assertions", "warn.assert", "warn assert, soft assertion"],
   ["JSON Schema validation", "expect.schema", "schema, JSON Schema, contract"],
   ["Expected response headers", "expect.headers", "response header, security headers"],
   [

@@ -11,7 +11,7 @@ import {
 import { COMPONENT_STATES } from "./posts";
 import type { UpdateDraft } from "../parts/use-draft";
 import type { Problems } from "../parts/form";
-import { SelectField, TextField } from "../parts/inputs";
+import { CheckboxField, SelectField, TextField } from "../parts/inputs";
 import { OrderedFieldList } from "../parts/ordered-field-list";
 import { MonitorPicker } from "../parts/resource-pickers";
 
@@ -125,6 +125,11 @@ const ComponentList = ({
               ? "Visitors never see these names."
               : "With no monitors, set the status manually or with an incident post."
           }
+        />
+        <CheckboxField
+          label="Show warnings as degraded performance"
+          value={component.show_warnings ?? false}
+          change={(show_warnings) => changeComponent({ show_warnings })}
         />
       </>
     )}

@@ -1,15 +1,21 @@
 //! Derives a component's current state from the states of its monitors.
 
-use super::ComponentState;
+use super::{Component, ComponentState};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Incident;
 use crate::recovery::Proof;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{MonitorHistory, State};
+use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::probes::domain;
 
 /// An incident that opens this long after its outage started was detected late. This leaves time
 /// for a second scheduled check at the default interval and timeout.
 const LATE_DETECTION: TimeDelta = TimeDelta::from_secs(75);
+
+/// Warnings about a future expiry. They can last for weeks without affecting visitors.
+static EXPIRY_WARNINGS: [Reason; 3] =
+    [Reason::CertificateDays, Reason::ChainDays, Reason::Of(&domain::EXPIRING)];
 
 /// The monitor data needed to render a status page.
 #[derive(Debug, Clone)]
@@ -36,7 +42,7 @@ enum PublicState {
     Unknown,
     Maintenance,
     Up(Proof),
-    /// Some checks, addresses or regions are failing. Other warnings aren't shown publicly.
+    /// Some checks, addresses or regions are failing, or there is a warning that the component shows.
     Degraded,
     /// The monitor failed, and nothing proves that it is healthy. Unlike `Unknown`, this keeps the
     /// component from being up, whatever its other monitors report.
@@ -44,16 +50,23 @@ enum PublicState {
     Down,
 }
 
-/// Returns the state of a component. `has_missing_monitor` is set if the component refers to a
-/// monitor that doesn't exist.
+/// Returns the state of `component`, given those of its monitors that still exist.
 pub(super) fn component_state(
+    component: &Component,
     monitors: &[&StatusMonitorData],
-    has_missing_monitor: bool,
     outage_delay: TimeDelta,
     now: Timestamp,
 ) -> ComponentState {
-    let states =
-        Vec::from_iter(monitors.iter().map(|monitor| monitor.public_state(outage_delay, now)));
+    let monitor_state = |monitor: &&StatusMonitorData| match monitor.public_state(outage_delay, now)
+    {
+        PublicState::Up(_) if component.show_warnings && monitor.has_service_warning() => {
+            PublicState::Degraded
+        }
+        state => state,
+    };
+    let states = Vec::from_iter(monitors.iter().map(monitor_state));
+
+    let has_missing_monitor = monitors.len() < component.monitors.len();
     let has_proof = states.iter().any(|state| matches!(state, PublicState::Up(_)));
     if states.contains(&PublicState::Down) {
         ComponentState::Disrupted
@@ -92,6 +105,14 @@ impl StatusMonitorData {
         };
         let is_partial = self.evaluation.as_ref().is_some_and(Evaluation::is_partial_failure);
         if is_partial && state != PublicState::Down { PublicState::Degraded } else { state }
+    }
+
+    /// Returns `true` if the monitor is degraded for a reason other than an upcoming expiry.
+    fn has_service_warning(&self) -> bool {
+        let cause = self.evaluation.as_ref().and_then(|fresh| fresh.cause.as_deref());
+        let is_expiry =
+            cause.and_then(Reason::parse).is_some_and(|reason| EXPIRY_WARNINGS.contains(&reason));
+        self.verdict == Verdict::Degraded && !is_expiry
     }
 
     /// Returns the state to show visitors while the monitor's verdict is not `down`.

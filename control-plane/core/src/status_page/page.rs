@@ -51,13 +51,15 @@ pub struct ComponentGroup {
 }
 
 /// A service listed on a status page under its customer-facing name.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredComponent", into = "StoredComponent")]
 pub struct Component {
     pub name: String,
     /// Names of the component's monitors. The component is disrupted when any of them is down.
     pub monitors: Vec<String>,
     pub state: ComponentStateOverride,
+    /// Whether a monitor's warning makes the component degraded.
+    pub show_warnings: bool,
 }
 
 /// The stored form of a [`Component`]. Older replicas can't read a page that contains the state
@@ -69,20 +71,23 @@ struct StoredComponent {
     state: ComponentStateOverride,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     degraded: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    show_warnings: bool,
 }
 
 impl From<Component> for StoredComponent {
-    fn from(Component { name, monitors, state }: Component) -> Self {
+    fn from(Component { name, monitors, state, show_warnings }: Component) -> Self {
         let degraded = state == ComponentStateOverride::Degraded;
         let state = if degraded { ComponentStateOverride::Disrupted } else { state };
-        Self { name, monitors, state, degraded }
+        Self { name, monitors, state, degraded, show_warnings }
     }
 }
 
 impl From<StoredComponent> for Component {
-    fn from(StoredComponent { name, monitors, state, degraded }: StoredComponent) -> Self {
+    fn from(stored: StoredComponent) -> Self {
+        let StoredComponent { name, monitors, state, degraded, show_warnings } = stored;
         let state = if degraded { ComponentStateOverride::Degraded } else { state };
-        Self { name, monitors, state }
+        Self { name, monitors, state, show_warnings }
     }
 }
 
@@ -251,7 +256,8 @@ mod tests {
     #[test]
     fn degraded_component_is_stored_in_a_form_that_older_replicas_can_read() {
         let state = ComponentStateOverride::Degraded;
-        let component = Component { name: "Shop".into(), monitors: Vec::new(), state };
+        let component =
+            Component { name: "Shop".into(), monitors: Vec::new(), state, show_warnings: false };
         let stored = serde_json::to_value(&component).unwrap();
         assert_eq!(stored["state"], "disrupted");
         assert_eq!(serde_json::from_value::<Component>(stored).unwrap(), component);

@@ -144,14 +144,9 @@ pub fn build_snapshot(
             component.monitors.iter().filter_map(|name| monitors.get(name)).collect();
         let live_monitors: Vec<&StatusMonitorData> =
             all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
-        let has_missing_monitor = live_monitors.len() < component.monitors.len();
 
-        let monitored_state = component_state(
-            &live_monitors,
-            has_missing_monitor,
-            page.appearance.outage_delay(),
-            now,
-        );
+        let monitored_state =
+            component_state(component, &live_monitors, page.appearance.outage_delay(), now);
         let state = displayed_state(component, monitored_state, &active_posts);
 
         let [corrected_timeline, measured_timeline] =
@@ -327,6 +322,8 @@ mod tests {
     use crate::ids::StatusPostId;
     use crate::time::units::{ms, ts};
     use hyperverge_protocol::monitor::Quorum;
+    use hyperverge_protocol::outcome::Reason;
+    use hyperverge_protocol::probes::domain;
 
     const DELAY: TimeDelta = TimeDelta::from_mins(2);
     const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
@@ -353,6 +350,7 @@ mod tests {
             name: name.into(),
             monitors: monitors.iter().map(|name| (*name).to_owned()).collect(),
             state,
+            show_warnings: false,
         };
         let components = vec![
             component("Shop", &["a", "b"], state),
@@ -395,8 +393,36 @@ mod tests {
         let evaluation = Some(evaluate(vec![view], Quorum::Majority));
         let partly_failing_monitor = StatusMonitorData { evaluation, ..slow_monitor.clone() };
         let states = [&slow_monitor, &partly_failing_monitor]
-            .map(|monitor| component_state(&[monitor], false, DELAY, NOW));
+            .map(|monitor| component_state(&Component::default(), &[monitor], DELAY, NOW));
         assert_eq!(states, [ComponentState::Up, ComponentState::Degraded]);
+    }
+
+    #[test]
+    fn warnings_are_shown_on_request_except_for_expiry() {
+        let domain_expiry = Reason::Of(&domain::EXPIRING);
+        for (reason, show_warnings, expected) in [
+            (Reason::Assertion, false, ComponentState::Up),
+            (Reason::Assertion, true, ComponentState::Degraded),
+            (Reason::Latency, true, ComponentState::Degraded),
+            (Reason::CertificateDays, true, ComponentState::Up),
+            (Reason::ChainDays, true, ComponentState::Up),
+            (domain_expiry, true, ComponentState::Up),
+        ] {
+            let view = region_view(RegionState::Degraded, &reason.as_str());
+            let evaluation = Some(evaluate(vec![view], Quorum::Majority));
+            let mut monitor =
+                StatusMonitorData { evaluation, ..monitor_with_verdict(Verdict::Degraded, NOW) };
+            let component = Component { show_warnings, ..Component::default() };
+            assert_eq!(
+                component_state(&component, &[&monitor], DELAY, NOW),
+                expected,
+                "{reason:?}"
+            );
+
+            monitor.history.maintenance.push(NOW - DAY..NOW + DAY);
+            let state = component_state(&component, &[&monitor], DELAY, NOW);
+            assert_eq!(state, ComponentState::Maintenance);
+        }
     }
 
     fn snapshot_with(
@@ -505,11 +531,15 @@ mod tests {
         let region_returned = monitor_with_history(Down, &[(900, Up), (600, Unknown), (10, Down)]);
         let results_stopped = monitor_with_history(Unknown, &[(900, Down), (10, Unknown)]);
         for monitor in [region_returned, results_stopped] {
-            let state = component_state(&[&monitor, &healthy_monitor], false, DELAY, NOW);
+            let state =
+                component_state(&Component::default(), &[&monitor, &healthy_monitor], DELAY, NOW);
             assert_eq!(state, ComponentState::Unknown, "{monitor:?}");
         }
         let never_checked = monitor_with_history(Up, &[]);
-        assert_eq!(component_state(&[&never_checked], false, DELAY, NOW), ComponentState::Unknown);
+        assert_eq!(
+            component_state(&Component::default(), &[&never_checked], DELAY, NOW),
+            ComponentState::Unknown
+        );
     }
 
     #[test]
@@ -585,7 +615,7 @@ mod tests {
         {
             let mut down_monitor = monitor_with_verdict(Verdict::Down, NOW - ms(35_000));
             down_monitor.history.maintenance.push(NOW - DAY..end);
-            assert_eq!(component_state(&[&down_monitor], false, DELAY, NOW), state);
+            assert_eq!(component_state(&Component::default(), &[&down_monitor], DELAY, NOW), state);
         }
     }
 

@@ -16,6 +16,7 @@ fn outage_that_is_detected_late_does_not_turn_page_green() {
         name: "Shop".into(),
         monitors: vec!["shop".into()],
         state: ComponentStateOverride::Automatic,
+        show_warnings: false,
     };
     let groups = vec![ComponentGroup { name: "All".into(), components: vec![component] }];
     let page = StatusPage { groups, ..StatusPage::default() };

@@ -1,4 +1,4 @@
-//! Validates the expressions in `assert` and `measure`.
+//! Validates the expressions in `assert`, `warn.assert` and `measure`.
 
 use super::Problems;
 use crate::expression::{CompileError, Expression};
@@ -53,12 +53,16 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let values = captured_names.chain(has_uuid.then_some(UUID)).collect();
     let scope = Scope { kind: spec.kind, values: &values };
     check_measure(spec, &scope, problems);
+    check_assertions("assert", &spec.assert, &scope, problems);
+    check_assertions("warn.assert", &spec.warn.assert, &scope, problems);
+}
 
-    if spec.assert.len() > MAX_ASSERTIONS {
-        return problems.require(false, "assert", "must contain at most 16 expressions");
+fn check_assertions(field: &str, sources: &[String], scope: &Scope<'_>, problems: &mut Problems) {
+    if sources.len() > MAX_ASSERTIONS {
+        return problems.require(false, field, "must contain at most 16 expressions");
     }
-    for (index, source) in spec.assert.iter().enumerate() {
-        scope.check_assertion(source, &format!("assert[{index}]"), problems);
+    for (index, source) in sources.iter().enumerate() {
+        scope.check_assertion(source, &format!("{field}[{index}]"), problems);
     }
 }
 

@@ -13,6 +13,17 @@ const KINDS_BY_ASPECT: Record<Aspect, Kind[]> = {
   http_version: ["http"],
 };
 
+/** Returns one field per check type, because each type has its own example. */
+const assertionFields = (
+  field: Pick<FieldDefinition, "path" | "label" | "hint">,
+): FieldDefinition[] =>
+  PROBE_KINDS.map((kind) => ({
+    ...field,
+    kinds: [kind],
+    control: "rows",
+    example: [EXAMPLES[kind].assertion],
+  }));
+
 export const SUCCESS_FIELDS: FieldDefinition[] = [
   {
     path: "expect.status",
@@ -84,15 +95,7 @@ export const SUCCESS_FIELDS: FieldDefinition[] = [
     control: "number",
     defaultValue: 7,
   },
-  ...PROBE_KINDS.map(
-    (kind): FieldDefinition => ({
-      path: "assert",
-      label: "Assertion",
-      kinds: [kind],
-      control: "rows",
-      example: [EXAMPLES[kind].assertion],
-    }),
-  ),
+  ...assertionFields({ path: "assert", label: "Assertion" }),
 ];
 
 export const DEGRADED_FIELDS: FieldDefinition[] = [
@@ -129,6 +132,11 @@ export const DEGRADED_FIELDS: FieldDefinition[] = [
     control: "number",
     defaultValue: 30,
   },
+  ...assertionFields({
+    path: "warn.assert",
+    label: "Warning assertion",
+    hint: "The check is degraded if the expression is false.",
+  }),
 ];
 
 export const ADVANCED_ASSERTION_FIELDS: FieldDefinition[] = [
