@@ -43,10 +43,10 @@ const CORE_LAYERS: Layers = &[
     &["calendar", "failure_rate", "incident", "people", "selection"],
     &["audit", "hosting", "status_page"],
     &["objective"],
-    &["differences", "evaluation", "paging", "post_mortem", "vantage"],
+    &["evaluation", "paging", "post_mortem", "vantage"],
     &["explain", "fallback", "history"],
     &["backtest", "record", "series"],
-    &["generated", "readiness", "report"],
+    &["differences", "generated", "readiness", "report"],
 ];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
