@@ -10,6 +10,7 @@ use super::lanes::ResolverPool;
 use super::lookup::{self, Resolver, TimingProvider};
 use super::own_servers::{self, HOSTS_FILE, NameServerHealth, RESOLV_CONF, WatchedFile};
 use crate::clock;
+use crate::probe::os::parse_resolv_conf;
 use futures_util::future::{BoxFuture, join};
 use hickory_resolver::Hosts;
 use hickory_resolver::config::{LookupIpStrategy, ResolveHosts, ResolverConfig, ResolverOpts};
@@ -17,7 +18,6 @@ use hickory_resolver::lookup_ip::LookupIp;
 use hickory_resolver::net::{DnsError, NetError};
 use hickory_resolver::proto::op::{Query, ResponseCode};
 use hickory_resolver::proto::rr::{Name, RecordType};
-use hickory_resolver::system_conf::parse_resolv_conf;
 use hyperverge_protocol::monitor::Family;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use std::net::IpAddr;
@@ -393,6 +393,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(target_os = "linux")]
     fn metadata_address_is_allowed_as_system_name_server() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("resolv.conf");

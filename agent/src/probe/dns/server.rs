@@ -3,8 +3,8 @@
 use crate::probe::endpoint::server_name;
 use crate::probe::failure::Failure;
 use crate::probe::http::post::PostEndpoint;
+use crate::probe::os::parse_resolv_conf;
 use crate::probe::own_servers::{NameServerHealth, RESOLV_CONF, WatchedFile};
-use hickory_resolver::system_conf::parse_resolv_conf;
 use hyperverge_protocol::egress::{Destination, EgressPolicy, parse_endpoint, parse_url};
 use hyperverge_protocol::monitor::{DnsOptions, DnsTransport, Family};
 use hyperverge_protocol::outcome::Reason;
@@ -151,6 +151,7 @@ mod tests {
     const METADATA_IP: &str = "169.254.169.254";
 
     #[test]
+    #[cfg(target_os = "linux")]
     fn system_dns_server_at_cloud_metadata_address_is_allowed() {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("resolv.conf");

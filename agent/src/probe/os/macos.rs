@@ -2,6 +2,9 @@
 //! kernel timings, so a check's phases end when the agent reads the data.
 
 use crate::probe::icmp::socket::{Datagram, SocketConfig};
+use hickory_resolver::config::{ResolverConfig, ResolverOpts};
+use hickory_resolver::net::NetError;
+use hickory_resolver::system_conf::read_system_conf;
 use nix::errno::Errno;
 use nix::sys::socket::ControlMessageOwned;
 use socket2::Socket;
@@ -11,6 +14,14 @@ use std::os::fd::AsFd;
 use std::time::Duration;
 
 pub(crate) const TIMESTAMP_CMSG_BYTES: usize = 0;
+
+/// Reads the system configuration from which macOS generates `/etc/resolv.conf`, because hickory
+/// has no parser for that file here.
+pub(crate) fn parse_resolv_conf(
+    _contents: Vec<u8>,
+) -> Result<(ResolverConfig, ResolverOpts), NetError> {
+    Ok(read_system_conf()?)
+}
 
 /// Does nothing, because receive timestamps are unavailable.
 pub fn enable_timestamps(_socket: &impl AsFd) {}

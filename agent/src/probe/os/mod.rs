@@ -1,4 +1,4 @@
-//! The socket features that differ between operating systems.
+//! The socket and DNS features that differ between operating systems.
 //!
 //! Each system's module defines the same items, so that the probes need no `cfg`. To type-check the
 //! macOS module on Linux, run `scripts/campaigns/cli-platforms`.
