@@ -1,5 +1,6 @@
 //! The `hyperverge regions compare` command.
 
+use super::phase_chart;
 use crate::client::Paginator;
 use crate::print::{self, display_or_empty, row};
 use crate::resource::parse::normalise_selector;
@@ -11,14 +12,17 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::format_elapsed;
 use serde::Deserialize;
 use serde_json::json;
+use std::io::IsTerminal;
 
 const COLUMNS: [&str; 9] =
     ["MONITOR", "REGION", "NOW", "AVAILABLE", "P50", "P95", "P99", "CHANGE", "LAST SLOWDOWN"];
+/// The position of the `GAP` column. Only terminals get it, because scripts read piped tables.
+const GAP_COLUMN: usize = 7;
 
 /// The monitors and time range to compare.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Only include this monitor, by name or ID.
+    /// Only include this monitor, by name or ID. In a terminal, also chart its request phases.
     monitor: Option<String>,
     /// Only include monitors checked from this region.
     #[arg(long)]
@@ -62,11 +66,45 @@ pub(super) async fn run(options: Options) -> Result<()> {
         if !differences.is_empty() {
             print::line("");
         }
-        let rows = items
-            .iter()
-            .flat_map(|item| item.regions.iter().map(|stats| format_row(&item.monitor, stats)));
-        print::table(&COLUMNS, &rows.collect::<Vec<_>>());
+
+        let is_terminal = std::io::stdout().is_terminal();
+        print_grid(items, is_terminal);
+        if is_terminal && let [item] = items.as_slice() {
+            phase_chart::print(&item.regions);
+            print_gap_summaries(&item.regions);
+        }
     })
+}
+
+fn print_grid(items: &[MonitorComparison], is_terminal: bool) {
+    let mut header = COLUMNS.to_vec();
+    if is_terminal {
+        header.insert(GAP_COLUMN, "GAP");
+    }
+
+    let mut rows = Vec::new();
+    for item in items {
+        for stats in &item.regions {
+            let mut cells = format_row(&item.monitor, stats);
+            if is_terminal {
+                let label = stats.gap.as_ref().map(|gap| &gap.label);
+                cells.insert(GAP_COLUMN, display_or_empty(&label));
+            }
+            rows.push(cells);
+        }
+    }
+    print::table(&header, &rows);
+}
+
+fn print_gap_summaries(regions: &[RegionStats]) {
+    if regions.iter().any(|stats| stats.gap.is_some()) {
+        print::line("");
+    }
+    for stats in regions {
+        if let Some(gap) = &stats.gap {
+            print::line(&format!("{}: {}", stats.region, gap.summary));
+        }
+    }
 }
 
 fn format_row(monitor: &str, stats: &RegionStats) -> Vec<String> {

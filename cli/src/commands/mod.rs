@@ -19,6 +19,7 @@ mod page_expiry;
 mod page_export;
 mod page_options;
 mod people;
+mod phase_chart;
 pub(crate) mod readiness;
 mod regions;
 mod report;

@@ -6,6 +6,7 @@ import { runnerImport } from "vite";
 globalThis.localStorage = { getItem: () => null };
 const { gradeRegion, describeSlowdown, differsFromMajority, mostAnomalousRegion, currentProblem } =
   (await runnerImport("./src/regions/grading.ts")).module;
+const { differingProperties, isActionable } = (await runnerImport("./src/regions/gaps.ts")).module;
 const { incidentBadge, incidentState, decisionReasons, pingsDuringIncident } = (
   await runnerImport("./src/incidents/summary.ts")
 ).module;
@@ -35,6 +36,39 @@ const makeStats = (region, overrides) => ({
   band: { usual: 80, limit: 120 },
   slowdowns: [],
   ...overrides,
+});
+
+const makeGap = (...causes) => ({ extra: 720, causes: causes.map((cause) => ({ cause })) });
+
+test("distance alone is not highlighted", () => {
+  const grade = (gap) => {
+    const stats = makeStats("sydney", { p50: 800, gap });
+    return [gradeRegion(stats, [stats, makeStats("paris")], "p50").grade, isActionable(gap)];
+  };
+  assert.deepEqual(grade(makeGap("network")), ["usual", false]);
+  assert.deepEqual(grade(makeGap("network", "wait")), ["severe", true]);
+  assert.deepEqual(grade(makeGap()), ["severe", false]);
+});
+
+test("the charts focus on a slow backend rather than a distant region", () => {
+  const regions = [
+    makeStats("paris"),
+    makeStats("sydney", { gap: makeGap("network") }),
+    makeStats("virginia", { gap: makeGap("wait") }),
+  ];
+  assert.equal(mostAnomalousRegion(regions).region, "virginia");
+});
+
+test("only response properties that differ are shown", () => {
+  const regions = [
+    makeStats("paris", { latest: { status: 200, redirects: 0, tls_version: "1.3" } }),
+    makeStats("sydney", { latest: { status: 200, redirects: 1, tls_version: null } }),
+    makeStats("virginia"),
+  ];
+  assert.deepEqual(
+    regions.map((stats) => differingProperties(stats, regions)),
+    [["0 redirects"], ["1 redirect"], []],
+  );
 });
 
 test("a slow region shows its own duration", () => {

@@ -7,6 +7,7 @@ import { type Loaded, useLoad } from "../api/load";
 import type { BoardCounts, Incident, PageIncident, RegionDifference } from "../api/types";
 import { formatError } from "../errors";
 import { DifferenceList, SinceTime } from "../regions/differences";
+import { isOutlier } from "../regions/gaps";
 import { href } from "../routes";
 import { span } from "../time";
 import { MAX_PAGE_SIZE, type FleetStatus, hasLoaded } from "./fleet-status";
@@ -49,22 +50,23 @@ export function StatusBanners({
   const error = [incidents, channels, agents].find((request) => request.error)?.error;
   const isLoading = !live.value || requests.some((request) => !request.data && !request.error);
 
-  // Hide a regional failure if the visible banners already cover all of its monitors.
+  // Hide a regional failure or mismatch if the visible banners already cover all of its monitors.
   const isRedundant = ({ kind, monitors }: RegionDifference): boolean => {
     const banners = problems
       .slice(0, MAX_BANNERS)
       .filter(({ isOutage }) => isOutage || monitors.length === 1);
     return (
-      kind === "failing" &&
+      (kind === "failing" || kind === "mismatch") &&
       monitors.every(({ id }) => banners.some(({ subjectIds }) => subjectIds?.includes(id)))
     );
   };
 
+  const regionalProblems = differences.data?.items.filter((item) => !isOutlier(item)) ?? [];
   const remainingDifferences = differences.data && {
     ...differences.data,
-    items: differences.data.items.filter((difference) => !isRedundant(difference)),
+    items: regionalProblems.filter((difference) => !isRedundant(difference)),
   };
-  const hasNoProblems = problems.length === 0 && !differences.data?.items.length;
+  const hasNoProblems = problems.length === 0 && regionalProblems.length === 0;
 
   return (
     <section class="situation" aria-label="Current status">

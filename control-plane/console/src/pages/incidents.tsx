@@ -9,6 +9,7 @@ import { IncidentFilters, hasFilters } from "../incidents/filters";
 import { incidentQuery, isRangeReversed } from "../incidents/query";
 import { IncidentRows } from "../incidents/rows";
 import { DifferenceList, useDifferences } from "../regions/differences";
+import { isOutlier } from "../regions/gaps";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { useDebouncedValue } from "../parts/use-debounced-value";
@@ -43,7 +44,7 @@ export function Incidents(): JSX.Element {
   const isListed = ({ kind, region }: RegionDifference): boolean =>
     kind === "failing" || (kind === "slow" && open.some(({ subject }) => subject.kind === "latency" && subject.name === region));
   const isHistorySearch = Boolean(filters.text || filters.since || filters.until);
-  const further = differences.data && { ...differences.data, items: differences.data.items.filter((one) => !isListed(one)) };
+  const further = differences.data && { ...differences.data, items: differences.data.items.filter((one) => !isListed(one) && !isOutlier(one)) };
   const noMatch = data?.next_cursor ? "No matches so far. Select Older to search further back." : "No incidents match these filters.";
   const emptyMessage = isWhole ? "No incidents yet." : noMatch;
   return (

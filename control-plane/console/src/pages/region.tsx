@@ -7,6 +7,7 @@ import { QUANTILES, type Quantile, gradeRegion, medianOfOtherRegions } from "../
 import { AgentTable } from "../regions/agent-table";
 import { RegionComparison, GradedMetric } from "../regions/comparison";
 import { DifferenceList, useDifferences } from "../regions/differences";
+import { GapLabel } from "../regions/gap-label";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
 import { CurrentStatus } from "../regions/region-table";
@@ -122,6 +123,7 @@ const MonitorTable = ({ region, monitors, quantile, range }: MonitorTableProps):
           <th class="number">{quantile}</th>
           <th class="number">Other regions</th>
           <th class="number">vs baseline</th>
+          <th>vs fastest region</th>
           <th>Last slowdown</th>
         </tr>
       </thead>
@@ -165,7 +167,10 @@ const MonitorTable = ({ region, monitors, quantile, range }: MonitorTableProps):
                 <td class="number" data-label="vs baseline">
                   <GradedMetric cell={gradeRegion(stats, regions, "change")} metric="change" />
                 </td>
-                <td class="rest wraps">
+                <td class="rest" data-label="vs fastest region">
+                  {stats.gap ? <GapLabel gap={stats.gap} /> : "–"}
+                </td>
+                <td class="whole wraps">
                   {slowdown && (
                     <>
                       {slowdown.summary} <small>{formatSlowdownPeriod(slowdown)}</small>

@@ -12,6 +12,7 @@ import { Tabs } from "./form";
 import { PhasesChart, RegionsChart } from "../charts/latency-charts";
 import { Card, Nothing } from "./page";
 import { RangePicker, setTimeRange } from "../charts/range-picker";
+import { PhaseComparison } from "../regions/phase-comparison";
 import { RegionTable } from "../regions/region-table";
 import { SlowdownList } from "../monitors/slowdowns";
 
@@ -49,6 +50,7 @@ export function Latency({ id, interval, range }: LatencyProps): JSX.Element {
           </>
         ) : <Nothing error={series.error || comparison.error} loaded={series.isCurrent && comparison.isCurrent}>No checks in this period.</Nothing>}
       </Card>
+      <PhaseComparison regions={figures} />
       {figures.length > 0 && <Card title="Region summary"><RegionTable stats={figures} series={series.data?.regions ?? []} /></Card>}
       {checked && chosen && (
         <Card title={`Timing breakdown in ${chosen.region}`} aside={<RegionChoice figures={figures} chosen={chosen.region} />}>

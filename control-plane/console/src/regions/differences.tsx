@@ -1,4 +1,5 @@
 // Lists current differences between regions, such as a region that is slow or failing.
+import { Gauge } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { titleOf } from "../api/board";
@@ -9,6 +10,7 @@ import { formatError } from "../errors";
 import { href, monitorHref, regionHref } from "../routes";
 import { fullWithSeconds, plural, stamp } from "../time";
 import { Glyph } from "../parts/glyph";
+import { isOutlier } from "./gaps";
 
 const REFRESH_SECONDS = 5;
 const MAX_PAGE_SIZE = 200;
@@ -24,25 +26,38 @@ export const useDifferences = (
 const differenceKey = ({ region, kind, cause, what }: RegionDifference): string =>
   `${region} ${kind} ${cause ?? what}`;
 
-export const SinceTime = ({ timestamp }: { timestamp: string }): JSX.Element => (
+interface SinceTimeProps {
+  timestamp: string;
+  /** An outlier's time is only that of the oldest check in its baseline. */
+  mayBeEarlier?: boolean;
+}
+
+export const SinceTime = ({ timestamp, mayBeEarlier }: SinceTimeProps): JSX.Element => (
   <>
-    since{" "}
+    {mayBeEarlier ? "since at least " : "since "}
     <time dateTime={timestamp} title={fullWithSeconds(timestamp)}>
       {stamp(timestamp, now())}
     </time>
   </>
 );
 
-const RegionNameLink = ({ region }: { region?: string | null }): JSX.Element => (
+const RegionNameLink = ({
+  difference: { region, kind },
+}: {
+  difference: RegionDifference;
+}): JSX.Element => (
   <a href={region ? regionHref(region) : href("/regions")}>
-    <b>{region ?? "All regions"}</b>
+    <b>{region ?? (kind === "mismatch" ? "Mismatch" : "All regions")}</b>
   </a>
 );
 
 const comparisonNote = ({ kind, monitor_count, elsewhere }: RegionDifference): string =>
-  kind === "slow" && monitor_count > 1
+  (kind === "slow" || kind === "outlier") && monitor_count > 1
     ? `${elsewhere} Response times shown are for a typical monitor.`
     : elsewhere;
+
+const severity = ({ kind }: RegionDifference): "down" | "degraded" =>
+  kind === "failing" ? "down" : "degraded";
 
 interface DifferenceListProps {
   loaded: Loaded<PageRegionDifference>;
@@ -74,14 +89,18 @@ export function DifferenceList({
       {data.items.slice(0, isExpanded ? undefined : maxVisible).map((difference) => (
         <li
           key={differenceKey(difference)}
-          class={difference.kind === "failing" ? "down" : "degraded"}
+          class={isOutlier(difference) ? "outlier" : severity(difference)}
         >
-          <Glyph state={difference.kind === "failing" ? "down" : "degraded"} />
+          {isOutlier(difference) ? (
+            <Gauge role="img" aria-label="Outlier" />
+          ) : (
+            <Glyph state={severity(difference)} />
+          )}
           <div>
             <p>
-              <RegionNameLink region={difference.region} />: {difference.what}{" "}
-              <SinceTime timestamp={difference.since} />, affecting{" "}
-              {plural(difference.monitor_count, "monitor")}.{" "}
+              <RegionNameLink difference={difference} />: {difference.what}{" "}
+              <SinceTime timestamp={difference.since} mayBeEarlier={isOutlier(difference)} />,
+              affecting {plural(difference.monitor_count, "monitor")}.{" "}
               <small>{comparisonNote(difference)}</small>
             </p>
             <AffectedMonitors
@@ -120,7 +139,8 @@ function AffectedMonitors({ difference, isDetailed }: AffectedMonitorsProps): JS
           </a>
           {isDetailed && (monitor.what !== what || monitor_count > 1) && (
             <>
-              , <SinceTime timestamp={monitor.since} />: {monitor.what}
+              , <SinceTime timestamp={monitor.since} mayBeEarlier={isOutlier(difference)} />:{" "}
+              {monitor.what}
             </>
           )}
         </li>
@@ -143,7 +163,8 @@ export function MonitorDifferences({ id }: { id: string }): JSX.Element {
     return (
       monitor && (
         <p key={differenceKey(difference)} class="difference">
-          <RegionNameLink region={difference.region} />, <SinceTime timestamp={monitor.since} />:{" "}
+          <RegionNameLink difference={difference} />,{" "}
+          <SinceTime timestamp={monitor.since} mayBeEarlier={isOutlier(difference)} />:{" "}
           {monitor.what}.
         </p>
       )

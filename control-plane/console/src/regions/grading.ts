@@ -1,8 +1,9 @@
 // Grades a region's statistics against its own baseline and against the other regions.
 import { greatest, group, median } from "d3-array";
-import type { RegionFigures, Slowdown } from "../api/types";
+import type { RegionFigures, RegionGap, Slowdown } from "../api/types";
 import { exactMillis, millis, percent, span, stamp } from "../time";
 import { PHASE, PHASES, type State } from "../words";
+import { distanceAllowance, isActionable } from "./gaps";
 
 export const QUANTILES = ["p50", "p95", "p99"] as const;
 export type Quantile = (typeof QUANTILES)[number];
@@ -26,7 +27,7 @@ const SEVERE_RATIO = 5;
 const MIN_DIFFERENCE_MS = 25;
 
 const QUANTILE_LEGEND = [
-  `${NOTABLE_RATIO}× the other regions' median`,
+  `${NOTABLE_RATIO}× the other regions' median, allowing for distance`,
   `${SEVERE_RATIO}× or more, or all checks failed`,
 ] as const;
 
@@ -93,8 +94,8 @@ function gradeAgainstBaseline({
   return { grade: ratio >= SEVERE_BASELINE_RATIO ? "severe" : "notable", text };
 }
 
-function gradeQuantile(ms: number, otherRegionsMs = ms): GradedValue {
-  const ratio = ms - otherRegionsMs < MIN_DIFFERENCE_MS ? 1 : ms / otherRegionsMs;
+function gradeQuantile(ms: number, expectedMs: number): GradedValue {
+  const ratio = ms - expectedMs < MIN_DIFFERENCE_MS ? 1 : ms / expectedMs;
   const text = exactMillis(ms);
   if (ratio >= SEVERE_RATIO) return { grade: "severe", text };
   return { grade: ratio >= NOTABLE_RATIO ? "notable" : "usual", text };
@@ -116,11 +117,15 @@ export function gradeRegion(
   if (metric === "change") return gradeAgainstBaseline(stats);
 
   const ms = stats[metric];
+  if (typeof ms !== "number") return { grade: "none", text: "–" };
 
-  return typeof ms === "number"
-    ? gradeQuantile(ms, medianOfOtherRegions(allRegions, stats.region, metric))
-    : { grade: "none", text: "–" };
+  const otherRegionsMs = medianOfOtherRegions(allRegions, stats.region, metric) ?? ms;
+  return gradeQuantile(ms, otherRegionsMs + distanceAllowance(stats.gap));
 }
+
+/** A gap compares medians, so it is only shown with the metrics that are based on the median. */
+export const visibleGap = ({ gap }: RegionFigures, metric: Metric): RegionGap | undefined =>
+  gap && (metric === "change" || metric === "p50") ? gap : undefined;
 
 export const isAnomalous = (
   stats: RegionFigures,
@@ -129,6 +134,7 @@ export const isAnomalous = (
 ): boolean =>
   currentProblem(stats) !== null ||
   stats.failed > 0 ||
+  visibleGap(stats, metric) !== undefined ||
   ["past", "notable", "severe"].includes(gradeRegion(stats, allRegions, metric).grade);
 
 /** Describes the ongoing or worst slowdown. Falls back to the median response time. */
@@ -143,9 +149,13 @@ export function describeSlowdown({ slowdowns, p50 }: RegionFigures, now: number)
   return `${phase ? `${PHASE[phase]} ` : ""}${millis(slowdown.observed)} since ${stamp(slowdown.started_at, now)}`;
 }
 
-/** Returns the region with the largest slowdown, or otherwise the highest failure rate. */
+const largestGapFirst = (a: RegionFigures, b: RegionFigures): number =>
+  Number(isActionable(b.gap)) - Number(isActionable(a.gap)) ||
+  (b.gap?.extra ?? 0) - (a.gap?.extra ?? 0);
+
+/** Returns the region with the largest slowdown, failure rate or gap, in that order of priority. */
 export const mostAnomalousRegion = (allRegions: RegionFigures[]): RegionFigures | undefined =>
-  greatest(allRegions, (stats) => {
+  greatest(allRegions.toSorted(largestGapFirst), (stats) => {
     if (stats.slowdowns.length > 0) return 1 + (stats.change ?? 0);
     // A region without successful checks has no response times to chart.
     if (stats.checks === stats.failed) return -1;

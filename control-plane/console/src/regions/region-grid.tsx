@@ -11,7 +11,9 @@ import {
   describeSlowdown,
   currentProblem,
   isAnomalous,
+  visibleGap,
 } from "./grading";
+import { GapLabel } from "./gap-label";
 import { RegionComparison, GradedMetric, GradeLegend } from "./comparison";
 import { Glyph } from "../parts/glyph";
 import { Card, Scrolls } from "../parts/page";
@@ -22,6 +24,8 @@ import { plural } from "../time";
 
 /** With more regions than this, columns are narrower and small screens hide healthy regions. */
 const DENSE_LAYOUT_THRESHOLD = 9;
+/** With more regions than this, a column has no room for the cause of a gap. */
+const ABBREVIATED_GAP_THRESHOLD = 18;
 
 interface GridSettings {
   metric: Metric;
@@ -40,6 +44,9 @@ export function RegionGrid(): JSX.Element {
         <Card>
           <Grid monitors={monitors} metric={metric} range={range} />
           <GradeLegend metric={metric} />
+          {monitors.some(({ regions }) => regions.some((stats) => visibleGap(stats, metric))) && (
+            <GapLegend />
+          )}
         </Card>
       )}
     </RegionComparison>
@@ -176,7 +183,8 @@ function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Elemen
     .filter(Boolean)
     .join(", ");
 
-  const description = `${stats.region}: ${[!hidesBaselineRatio && cell.text, note, problem?.text.toLowerCase()].filter(Boolean).join(", ")}`;
+  const gap = hidesBaselineRatio ? undefined : visibleGap(stats, metric);
+  const description = `${stats.region}: ${[!hidesBaselineRatio && cell.text, note, gap?.label, problem?.text.toLowerCase()].filter(Boolean).join(", ")}`;
   const isDense = variant === "dense";
 
   return (
@@ -207,9 +215,25 @@ function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Elemen
         />
       )}
       {isDense ? failureText && <i class="dot failure-marks" /> : note && <small>{note}</small>}
+      {gap && (
+        <GapLabel
+          gap={gap}
+          isAbbreviated={isDense && monitor.regions.length > ABBREVIATED_GAP_THRESHOLD}
+        />
+      )}
     </a>
   );
 }
+
+const GapLegend = (): JSX.Element => (
+  <p class="legend">
+    <span>
+      “+” is the extra time compared with the fastest region. It is{" "}
+      <span class="region-gap actionable">highlighted</span> if it has a cause other than the
+      network.
+    </span>
+  </p>
+);
 
 const DenseLegend = (): JSX.Element => (
   <p class="legend">
