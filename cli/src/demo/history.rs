@@ -1,7 +1,7 @@
 //! Creates a monitor for each service, and has the control plane generate 90 days of results.
 
 use super::screen::print_line;
-use super::services::{CHECKOUT, REGIONS, SERVICES, SLOWDOWN_DELAY_MS, Service};
+use super::services::{CHECKOUT, REGIONS, SERVICES, SLOWDOWN_DELAY_MS, Service, round_trip_ms};
 use super::target::Target;
 use super::{job, resources};
 use crate::client::Client;
@@ -51,7 +51,7 @@ const SLOWDOWNS: [(&str, &str, RelativeRange); 2] = [
     ("shop", REGIONS[2], past_range(9 * MINUTES_PER_HOUR, 150)),
     ("payments", REGIONS[1], past_range(24 * MINUTES_PER_DAY, 7 * MINUTES_PER_HOUR)),
 ];
-/// Typical connect time and transfer time over loopback, in milliseconds.
+/// Typical transfer time over loopback, in milliseconds.
 const LOOPBACK_LATENCY_MS: f64 = 0.2;
 /// How long a flapping monitor must stay up. The default of ten minutes is too long for a demo.
 const FLAP_SETTLE_TIME: Span = Span::from_secs(30);
@@ -130,8 +130,9 @@ pub(super) async fn generate(control_plane: &ControlPlane, dir: &Path) -> Result
 
 fn monitor_plan(service: Service) -> MonitorPlan {
     let phases = |region: &str, added_ms: f64| -> PhasesMs {
-        let processing = service.baseline_ms(Some(region)) + added_ms;
-        [None, Some(LOOPBACK_LATENCY_MS), None, Some(processing), Some(LOOPBACK_LATENCY_MS)]
+        let connect = round_trip_ms(Some(region));
+        let processing = service.first_byte_ms(Some(region)) + added_ms;
+        [None, Some(connect), None, Some(processing), Some(LOOPBACK_LATENCY_MS)]
     };
     let slowdown = SLOWDOWNS.into_iter().find(|(team, ..)| *team == service.team);
     MonitorPlan {

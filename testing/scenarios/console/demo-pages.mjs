@@ -11,7 +11,7 @@ const EXPECTED_TEXT_BY_PATH = {
   "/reports": ["Show report"],
   "/reports?part=schedules": ["management@example.com"],
   "/reports?part=corrections": ["Cards were declined"],
-  "/regions": ["checkout", "ap-south", "ended"],
+  "/regions": ["checkout", "ap-south", "ended", /ms network$/, /s waiting$/, "longer than in"],
   "/regions?view=agents": ["eu-west", "us-east", "ap-south", "last seen"],
   "/regions/ap-south": ["checkout"],
   "/notifications": ["shop-outages", "team-lead-mail", "backup incident opened"],
@@ -34,6 +34,12 @@ const MONITOR_PAGES = [
   ["checkout", "/edit", ["Save"]],
   ["checkout", "/what-if", ["Test a different alert policy"]],
   ["checkout", `/at/${new Date(Date.now() - 2 * 86_400_000).toISOString()}`, ["eu-west"]],
+  [
+    "recommendations",
+    "",
+    ["Regions side by side", /s waiting$/, "longer than in"],
+    ["No incidents yet."],
+  ],
   ["orders-api", "", ["Measurements", "waiting"], ["No incidents yet."]],
   ["purchase", "", ["Response time by region"], ["No incidents yet."]],
   ["backup", "", ["Failed with exit code 1"]],
@@ -81,7 +87,17 @@ for (const [path, texts] of Object.entries(EXPECTED_TEXT_BY_PATH)) {
   assert.ok(tabs <= coveredTabs.length, `the demo must fill each part of ${path}`);
 }
 
-await page.goto(`${BASE}/ui/`);
+// The demo's slow backend is an outlier, which isn't a current problem.
+for (const path of ["/incidents", "/"]) {
+  const differences = page.waitForEvent("requestfinished", (request) =>
+    request.url().includes("/region-differences"),
+  );
+  await page.goto(`${BASE}/ui${path}`);
+  await differences;
+  await requireContent(path, EXPECTED_TEXT_BY_PATH[path]);
+  assert.equal(await main.locator(".differences .outlier").count(), 0, `${path} lists an outlier`);
+}
+
 const links = new Map();
 for (const [name] of MONITOR_PAGES)
   links.set(
