@@ -4,7 +4,6 @@ Exits with 1 if a healthy server causes an alert, or if an unresponsive server d
 """
 
 import argparse
-import fcntl
 import os
 import random
 import socket
@@ -19,6 +18,7 @@ from threading import Event, Thread
 
 from harness.clock import sleep, wait_for
 from harness.fleet.routers import HOST, Namespace, add_host_addresses, ip
+from harness.fleet.tunnels import MAX_PACKET_BYTES, create_link
 from harness.installation import Installation
 
 MONITOR_COUNT = 200
@@ -27,17 +27,7 @@ AGENT_IP = "10.8.0.2"
 HEALTHY_SERVER = "10.8.1.1"
 DYING_SERVER = "10.8.2.1"
 ALERT_TIMEOUT_SECONDS = 240
-MAX_PACKET_BYTES = 65_535
 NTP_EPOCH_OFFSET = 2_208_988_800
-TUNSETIFF = 0x400454CA
-IFF_TUN = 0x1
-IFF_NO_PI = 0x1000
-
-
-def open_tun(name: str) -> int:
-    device = os.open("/dev/net/tun", os.O_RDWR)
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
-    return device
 
 
 def forward_with_loss(source: int, destination: int) -> None:
@@ -49,11 +39,7 @@ def forward_with_loss(source: int, destination: int) -> None:
 
 
 def connect_lossy_link(namespace: Namespace) -> None:
-    """Uses a pair of TUN devices, because not every kernel has netem."""
-    host_device = open_tun("near")
-    agent_device = open_tun("far")
-    ip(f"link set far netns {namespace.pid}", "link set near up", f"route add {AGENT_IP} dev near")
-    ip(f"address add {AGENT_IP}/16 dev far", "link set far up", prefix=namespace.prefix)
+    host_device, agent_device = create_link(namespace, AGENT_IP)
     for device_pair in (host_device, agent_device), (agent_device, host_device):
         Thread(target=forward_with_loss, args=device_pair, daemon=True).start()
 

@@ -46,6 +46,14 @@ class CertificateAuthority:
         return context
 
 
+def resolver_prefix(directory: Path, name_server: str) -> list[str]:
+    """Returns a prefix that makes a command use `name_server`, in its own mount namespace."""
+    resolver_file = directory / "resolv.conf"
+    resolver_file.write_text(f"nameserver {name_server}\n")
+    script = 'mount --bind "$0" /etc/resolv.conf; exec "$@"'
+    return ["unshare", "--mount", "sh", "-ec", script, str(resolver_file)]
+
+
 def run_in_background(work: Callable[[], None]) -> None:
     def run() -> None:
         with suppress(OSError):

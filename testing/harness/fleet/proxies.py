@@ -24,20 +24,26 @@ def start_tinyproxy(installation, host):
     return f"http://agent:secret@{address}", log
 
 
+def spawn_nginx(installation, name, servers, prefix=()):
+    """Starts nginx with the given `server` blocks, without waiting for it to listen."""
+    config = installation.directory / f"{name}.conf"
+    temp_paths = "".join(
+        f"{kind}_temp_path {installation.directory};"
+        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    )
+    config.write_text(f"""
+        daemon off; master_process off; user root; pid {installation.directory}/{name}.pid; events {{}}
+        http {{ access_log off; {temp_paths} {servers} }}""")
+    installation.spawn([*prefix, "nginx", "-e", "stderr", "-c", str(config)], f"{name}.log")
+
+
 def start_nginx(installation, address, upstream):
     """Terminates TLS with a self-signed certificate, following docs/operations/configure.md."""
     create_certificate(installation.directory, "nginx")
     key = installation.directory / "nginx.key"
     certificate = installation.directory / "nginx.pem"
 
-    config = installation.directory / "nginx.conf"
-    temp_paths = "".join(
-        f"{kind}_temp_path {installation.directory};"
-        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-    )
-    config.write_text(f"""
-        daemon off; master_process off; user root; pid {installation.directory}/nginx.pid; events {{}}
-        http {{ access_log off; {temp_paths}
+    server = f"""
             server {{
                 listen {address} ssl; ssl_certificate {certificate}; ssl_certificate_key {key};
                 location / {{ proxy_pass http://{upstream}; }}
@@ -47,9 +53,8 @@ def start_nginx(installation, address, upstream):
                     proxy_set_header Upgrade $http_upgrade;
                     proxy_set_header Connection upgrade;
                 }}
-            }}
-        }}""")
-    installation.spawn(["nginx", "-e", "stderr", "-c", str(config)], "nginx.log")
+            }}"""
+    spawn_nginx(installation, "nginx", server)
     wait_for("nginx", lambda: is_listening(address))
 
 

@@ -10,7 +10,7 @@ from harness.clock import wait_for
 
 from .browser import Browser
 from .case import IS_CAMPAIGN, TIMEOUT, FleetCase
-from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer
+from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer, resolver_prefix
 from .routers import HOST, RouterChain, add_host_addresses, ip
 
 FAULTY_REGION = "ap-south"
@@ -43,17 +43,7 @@ class RegionFaults(FleetCase):
         self.authority = CertificateAuthority(self.directory)
         self.edge = EdgeServer(stack, HOST)
         certificate = self.authority.issue("new", 90)
-        resolver_file = self.directory / "resolv.conf"
-        resolver_file.write_text(f"nameserver {HOST}\n")
-
-        resolver_prefix = [
-            "unshare",
-            "--mount",
-            "sh",
-            "-ec",
-            'mount --bind "$0" /etc/resolv.conf; exec "$@"',
-            str(resolver_file),
-        ]
+        resolver = resolver_prefix(self.directory, HOST)
         self.chains = {}
         self.profiles = {}
 
@@ -65,7 +55,7 @@ class RegionFaults(FleetCase):
             self.installation.connect_agent(
                 region,
                 {"tls.ca_file": str(self.authority.certificate_path)},
-                [*self.chains[region].agent.prefix, *resolver_prefix],
+                [*self.chains[region].agent.prefix, *resolver],
             )
 
         self.faulty_profile = self.profiles[FAULTY_REGION]
