@@ -11,7 +11,6 @@ import socket
 import sys
 import threading
 import time
-from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
@@ -24,7 +23,7 @@ BACKLOG_RESULTS_PER_MONITOR = 60
 MAX_EXTRA_DELAY_SECONDS = 10.0
 TARGET_HOST_COUNT = 100
 APPLY_BATCH_SIZE = 1_000
-# Each measurement of the alert delay needs a new canary monitor, because it shuts the target down.
+# Each measurement of the alert delay needs a new canary monitor, because the target stays down.
 CANARY_COUNT = 100
 TIMEOUT_SECONDS = 900.0
 
@@ -48,37 +47,33 @@ def start_tcp_targets(installation: Installation) -> list[str]:
 
 
 class CanaryMonitor:
-    """A monitor whose target can be shut down to measure the time until its alert arrives."""
+    """A monitor whose target can be made to fail, to measure the time until its alert arrives."""
 
     def __init__(self, installation: Installation, number: int) -> None:
         self.installation = installation
-        self.server = socket.create_server((next(installation.target_hosts), 0), backlog=4096)
-        target = "{}:{}".format(*self.server.getsockname())
+        self.status = 200
+        # Outages with the same error would be grouped, so each canary has its own.
+        self.error_status = 500 + number
+        target = installation.servers.listen(next(installation.target_hosts), self.respond)
         monitor = {
             "name": f"witness-{number}",
-            "kind": "tcp",
-            "target": target,
+            "target": f"http://{target}/",
             "interval": "2s",
-            "timeout": "1s",
+            "timeout": "2s",
         }
         self.id = installation.api.create("monitors", monitor)
-        threading.Thread(target=self.accept_forever, daemon=True).start()
 
-    def accept_forever(self) -> None:
-        """Drains the accept queue, which would otherwise exhaust the host's TCP memory."""
-        with suppress(OSError):
-            while True:
-                self.server.accept()[0].close()
+    async def respond(self, _headers: object, _body: bytes) -> int:
+        return self.status
 
     def measure_alert_delay(self) -> float:
-        """Closes the target, and returns the seconds until the webhook is notified."""
+        """Makes the target fail, and returns the seconds until the webhook is notified."""
         if any(
             notification.monitor == self.id
             for notification in list(self.installation.notifications.values())
         ):
             raise AssertionError("a healthy monitor was notified")
-        self.server.shutdown(socket.SHUT_RDWR)
-        self.server.close()
+        self.status = self.error_status
 
         start = time.time()
         notifications = self.installation.notifications
