@@ -69,7 +69,9 @@ pub(super) async fn run(options: Options) -> Result<()> {
 
         let is_terminal = std::io::stdout().is_terminal();
         print_grid(items, is_terminal);
-        if is_terminal && let [item] = items.as_slice() {
+        if !is_terminal {
+            items.iter().for_each(report_gaps);
+        } else if let [item] = items.as_slice() {
             phase_chart::print(&item.regions);
             print_gap_summaries(&item.regions);
         }
@@ -94,6 +96,15 @@ fn print_grid(items: &[MonitorComparison], is_terminal: bool) {
         }
     }
     print::table(&header, &rows);
+}
+
+/// Lists a monitor's gaps on standard error, which leaves a piped table unchanged.
+fn report_gaps(item: &MonitorComparison) {
+    for stats in &item.regions {
+        if let Some(gap) = &stats.gap {
+            print::stderr_line(&format!("{} in {}: {}", item.monitor, stats.region, gap.summary));
+        }
+    }
 }
 
 fn print_gap_summaries(regions: &[RegionStats]) {

@@ -8,7 +8,7 @@ use hyperverge_api_types::{Phases, RegionStats};
 const BAR_WIDTH: f64 = 36.0;
 /// The column headings, which double as the legend. Adjacent symbols contrast without colour.
 const PHASES: [(char, &str); 5] =
-    [('▚', "DNS"), ('░', "CONNECT"), ('▒', "TLS"), ('█', "TTFB"), ('▄', "DOWNLOAD")];
+    [('▚', "DNS"), ('░', "CONNECT"), ('▒', "TLS"), ('█', "TTFB"), ('▄', "TRANSFER")];
 
 /// Prints the median of each phase in each region, unless no phases were measured.
 pub(super) fn print(regions: &[RegionStats]) {

@@ -92,6 +92,8 @@ pub struct ComparisonFilter {
     pub step: i64,
     /// Checks that were due before this time are ignored.
     pub since: Timestamp,
+    /// Whether to include unscheduled checks, such as the one that follows a silence.
+    pub includes_extra_checks: bool,
 }
 
 /// Returns the values observed by a region's latest successful checks, oldest first.
@@ -126,7 +128,8 @@ impl ComparisonFilter {
         };
         let should_compare = |row: &NewResult| {
             row.revision >= self.revision
-                && row.confirmation_index == 0
+                && (row.confirmation_index == 0
+                    || (self.includes_extra_checks && row.confirmation_index > 0))
                 && is_success(row.outcome)
                 && row.slot % self.step == 0
         };

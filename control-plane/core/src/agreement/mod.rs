@@ -37,7 +37,7 @@ pub struct RegionReadings {
 /// A mismatch between the values that regions observe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
-    /// The first revision of the check that found the difference.
+    /// The first revision of the check that was last compared.
     pub revision: i64,
     pub aspect: Aspect,
     pub since: Timestamp,
@@ -47,11 +47,15 @@ pub struct Difference {
     /// Whether the regions' latest checks agree. The difference ends if the next checks agree too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_recovering: bool,
+    /// Every region with recent data has been checked at or after this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checked_at: Option<Timestamp>,
 }
 
 /// Compares the regions' recent readings of `aspect`, and returns the difference, if any.
 ///
-/// `previous` is the result of the last comparison.
+/// `previous` is the result of the last comparison. It only ends on evidence, so a region without
+/// recent readings keeps its previous value, for example while it is offline or just after an edit.
 pub fn compare(
     spec: &MonitorSpec,
     revision: i64,
@@ -60,8 +64,7 @@ pub fn compare(
     previous: Option<&Difference>,
     now: Timestamp,
 ) -> Option<Difference> {
-    let previous = previous
-        .filter(|difference| (difference.revision, difference.aspect) == (revision, aspect));
+    let previous = previous.filter(|difference| difference.aspect == aspect);
     let to_time_delta = |span: Span| TimeDelta::from_std(span.0);
     let ttls = regions.iter().flat_map(|region| &region.readings).map(|reading| reading.ttl);
 
@@ -74,22 +77,52 @@ pub fn compare(
     };
     let fresh_regions: Vec<&RegionReadings> = regions.iter().filter(is_fresh).collect();
 
-    let since = match aspect {
+    let describe = |region: &RegionReadings| {
+        let value = if is_fresh(&region) {
+            region.describe_values_in_use()
+        } else {
+            previous?.values_by_region.get(&region.region)?.clone()
+        };
+        Some((region.region.clone(), value))
+    };
+    let values_by_region: BTreeMap<_, _> = regions.iter().filter_map(describe).collect();
+    let has_unverified_value =
+        values_by_region.len() > fresh_regions.len() && differ(values_by_region.values());
+    let latest_readings = fresh_regions.iter().filter_map(|region| region.readings.last());
+    let latest_differ = differ(latest_readings.clone().map(|reading| &reading.values));
+
+    let detected_since = match aspect {
         Aspect::Answers => answers::mismatch_since(spec, &fresh_regions),
         _ => versions::mismatch_since(spec, &fresh_regions, previous.is_some()),
-    }?;
-    let values_by_region = fresh_regions
-        .iter()
-        .map(|region| (region.region.clone(), region.describe_values_in_use()))
-        .collect();
-    let latest_values: BTreeSet<_> =
-        fresh_regions.iter().filter_map(|region| Some(&region.readings.last()?.values)).collect();
-    let is_recovering = latest_values.len() == 1;
-    let since = previous.map_or(since, |previous| previous.since);
-    Some(Difference { revision, aspect, since, values_by_region, is_recovering })
+    };
+    let continues = detected_since.is_some()
+        || has_unverified_value
+        || (latest_differ && fresh_regions.iter().any(|region| region.may_be_stable(aspect)));
+    let since = previous.filter(|_| continues).map(|previous| previous.since).or(detected_since)?;
+    Some(Difference {
+        revision,
+        aspect,
+        since,
+        values_by_region,
+        is_recovering: !latest_differ && !has_unverified_value,
+        checked_at: latest_readings.map(|reading| reading.at).min(),
+    })
+}
+
+fn differ<T: PartialEq>(mut values: impl Iterator<Item = T>) -> bool {
+    values.next().is_some_and(|first| values.any(|value| value != first))
 }
 
 impl RegionReadings {
+    /// Returns `false` once the readings suffice to tell that a difference could be mere variation,
+    /// such as a timestamp in the body or rotating DNS answers.
+    fn may_be_stable(&self, aspect: Aspect) -> bool {
+        match aspect {
+            Aspect::Answers => self.readings.len() < CHECKS_PER_REGION - 1,
+            _ => !differ(self.readings.iter().rev().take(2).map(|reading| &reading.values)),
+        }
+    }
+
     /// Describes the region's latest value, or its recent values if it alternates between them.
     fn describe_values_in_use(&self) -> String {
         let mut values: Vec<&str> =
@@ -119,21 +152,19 @@ pub struct RegionMismatch {
     /// See [`Difference::is_recovering`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_recovering: bool,
+    /// See [`Difference::checked_at`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checked_at: Option<Timestamp>,
 }
 
 impl Difference {
-    /// Returns the observation from `region`, or `None` if this difference is for another revision.
-    pub fn for_region(&self, revision: i64, region: &str) -> Option<RegionMismatch> {
-        let observed_values =
-            self.values_by_region.get(region).filter(|_| self.revision == revision)?;
-        let reason = reason_code(self.aspect).to_owned();
-        let message = observed_values.clone();
-        Some(RegionMismatch {
-            since: self.since,
-            reason,
-            message,
-            is_recovering: self.is_recovering,
-        })
+    /// Returns the observation from `region`, or `None` if `spec` no longer compares this aspect.
+    pub fn for_region(&self, spec: &MonitorSpec, region: &str) -> Option<RegionMismatch> {
+        let Self { aspect, since, is_recovering, checked_at, .. } = *self;
+        let message = self.values_by_region.get(region)?.clone();
+        let reason = reason_code(aspect).to_owned();
+        let mismatch = RegionMismatch { since, reason, message, is_recovering, checked_at };
+        spec.agree.contains(&aspect).then_some(mismatch)
     }
 }
 

@@ -110,17 +110,29 @@ fn certificate_mismatch_clears_after_two_matching_checks() {
     assert!(!initial_difference.is_recovering);
     assert!(difference_after(6).is_some_and(|difference| difference.is_recovering));
     assert_eq!(difference_after(7), None);
+}
 
-    let spec = spec("certificate", "");
-    let difference_after_edit = compare(
-        &spec,
-        2,
-        spec.agree[0],
-        &build_readings(7, 3, stale_until(6)),
-        Some(&initial_difference),
-        ts(7 * SECOND),
-    );
-    assert_eq!(difference_after_edit, None, "of another revision nothing is known");
+#[test]
+fn mismatch_survives_an_edit_until_new_checks_agree() {
+    let stale = |region, _| vec![if region == 2 { "old" } else { "new" }];
+    let initial = find_difference("body", &build_readings(5, 3, stale), None).expect("found");
+    let after_edit = |readings: Vec<RegionReadings>| {
+        compare(&spec("body", ""), 2, Aspect::Body, &readings, Some(&initial), ts(3 * SECOND))
+    };
+    for rounds in 0..4 {
+        let difference = after_edit(build_readings(rounds, 3, stale)).expect("still found");
+        assert_eq!(difference.values_by_region, initial.values_by_region);
+    }
+    assert_eq!(after_edit(build_readings(2, 3, |_, _| vec!["new"])), None);
+}
+
+#[test]
+fn mismatch_survives_while_the_differing_region_is_offline() {
+    let mut readings = build_readings(5, 3, |region, _| vec![if region == 2 { "a" } else { "b" }]);
+    let initial = find_difference("body", &readings, None).expect("found");
+    readings[2].readings.clear();
+    assert!(!find_difference("body", &readings, Some(&initial)).expect("found").is_recovering);
+    assert_eq!(find_difference("body", &readings[..2], Some(&initial)), None, "it was removed");
 }
 
 #[test]

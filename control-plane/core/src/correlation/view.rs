@@ -139,13 +139,6 @@ impl<'a> From<&'a RegionView> for RegionValue<'a> {
     }
 }
 
-impl MonitorRegion {
-    /// Returns the region's mismatch, unless a failure or another warning determines `view`.
-    pub fn mismatch_in(&self, view: &RegionView) -> Option<&RegionMismatch> {
-        self.mismatch.as_ref().filter(|mismatch| view.reason.as_ref() == Some(&mismatch.reason))
-    }
-}
-
 /// Returns the state of `region` at `now`.
 pub fn view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> RegionView {
     let view = apply_failure_rate(base_view(region, stale_after, now), region);
@@ -363,6 +356,7 @@ mod tests {
             reason: "body_differs".into(),
             message: "a".into(),
             is_recovering: false,
+            checked_at: None,
         };
         let mut region = test_region(None);
         region.assignment.as_mut().expect("set").distrusted = false;

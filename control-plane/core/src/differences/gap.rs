@@ -51,8 +51,7 @@ impl Gap {
             GapCause::Dns => "DNS",
             GapCause::Tls => "TLS",
             GapCause::Wait => "waiting",
-            GapCause::Transfer => "download",
-            cause @ (GapCause::Network | GapCause::Redirects) => cause.as_str(),
+            cause => cause.as_str(),
         });
         let names = names.collect::<Vec<_>>().join(", ");
         format!("+{} {names}", format_latency(self.extra)).trim_end().to_owned()
@@ -134,6 +133,10 @@ impl RegionPair<'_> {
             _ => format!("{overall}: {}.", clauses.collect::<Vec<_>>().join(", and ")),
         };
 
+        if causes.len() > 1 && causes.iter().any(|excess| excess.cause == GapCause::Redirects) {
+            summary += " This is an estimate, which assumes that all requests take equally long.";
+        }
+
         let address = self.region.address.and_then(|address| address.parse::<SocketAddr>().ok());
         if let Some(ip) = address.map(|address| address.ip())
             && causes.iter().any(|excess| excess.cause == GapCause::Wait)
@@ -151,7 +154,7 @@ impl RegionPair<'_> {
             GapCause::Network if connect > 2 * self.region.phase(Phase::Processing) => format!(
                 "taking {connect_per_request} to connect, which suggests a failed first attempt"
             ),
-            GapCause::Network => format!("the {connect_per_request} network round trip"),
+            GapCause::Network => format!("network round trips of {connect_per_request} each"),
             GapCause::Redirects if extra_redirects > 1 => {
                 format!("{extra_redirects} extra redirects")
             }

@@ -11,6 +11,7 @@ pub mod incident;
 mod mismatch;
 mod outlier;
 
+use crate::agreement::RegionMismatch;
 use crate::correlation::{LatestOutcome, RegionState};
 use crate::ids::{MonitorId, RegionId};
 use crate::latency::{ObservedCertificate, Slowdown};
@@ -56,8 +57,7 @@ pub struct ComparedRegion {
     /// baseline.
     pub is_above_baseline: Option<bool>,
     pub certificate: Option<ObservedCertificate>,
-    /// Whether `reason` and `message` describe a mismatch that the latest checks still show.
-    pub has_mismatch: bool,
+    pub mismatch: Option<RegionMismatch>,
     pub baseline_delay: Option<BaselineDelay>,
     /// `None` if the latest check failed, or if its timings can't be attributed to causes.
     pub latest_timings: Option<CheckTimings>,
@@ -107,7 +107,9 @@ impl Difference<'_> {
             [finding] => finding.monitor.name.clone(),
             findings => format!("{} monitors", findings.len()),
         };
-        let since = format_utc(*since);
+        // An outlier may be older than its baseline.
+        let qualifier = if *kind == DifferenceKind::Outlier { "at least " } else { "" };
+        let since = format!("{qualifier}{}", format_utc(*since));
         let other_regions = other_regions.description();
         format!("{location}: {description} since {since}, affecting {monitors}. {other_regions}")
             .trim_end()

@@ -50,15 +50,13 @@ impl MonitorWithRegions {
     /// whether that is an outage or a warning.
     pub fn latest_results(&self, now: Timestamp) -> LatestResults {
         let evaluation = self.compute_verdict(now, Verdict::Down);
-        let mismatch = evaluation.regions_in(RegionState::Degraded).find_map(|view| {
-            self.regions.iter().find(|region| region.region == view.region)?.mismatch_in(view)
-        });
+        let mismatch = self.regions.iter().find_map(|region| region.mismatch.as_ref());
         // No check fails during a mismatch, so the comparison between regions takes its place.
         if let Some(mismatch) = mismatch
             && evaluation.cause.as_ref() == Some(&mismatch.reason)
         {
             return LatestResults {
-                failed_at: (!mismatch.is_recovering).then_some(now),
+                failed_at: mismatch.checked_at.filter(|_| !mismatch.is_recovering),
                 passed_at: mismatch.is_recovering.then_some(now),
                 fresh_check_at: None,
             };

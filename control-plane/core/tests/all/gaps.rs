@@ -45,7 +45,7 @@ fn identifies_each_cause() {
         ([402, 10, 10, 30, 0], "+400 ms DNS"),
         ([2, 10, 410, 30, 0], "+400 ms TLS"),
         ([2, 10, 10, 510, 0], "+480 ms waiting"),
-        ([2, 10, 10, 30, 900], "+900 ms download"),
+        ([2, 10, 10, 30, 900], "+900 ms transfer"),
         ([2, 250, 250, 750, 0], "+1.2 s network, waiting"),
     ] {
         assert_eq!(gap(phases).unwrap().label(), label);
@@ -67,7 +67,10 @@ fn blames_redirects_only_if_both_counts_are_known() {
 
     let far = totals(FAR.map(|millis| 2 * millis));
     let gap = sydney_gap(json!({}), &far, [None, Some(1)]).unwrap();
-    assert_eq!(gap.summary, "1.5 s slower than paris, mainly from the 250 ms network round trip.");
+    assert_eq!(
+        gap.summary,
+        "1.5 s slower than paris, mainly from network round trips of 250 ms each."
+    );
 }
 
 #[test]

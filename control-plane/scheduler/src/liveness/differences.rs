@@ -22,7 +22,7 @@ use std::time::Duration;
 const MAX_REGION_LAG: TimeDelta = TimeDelta::from_mins(1);
 /// Maximum time between comparisons during a mismatch, so that a delayed alert reflects the latest
 /// checks.
-const MISMATCH_INTERVAL: TimeDelta = TimeDelta::from_secs(10);
+const MISMATCH_INTERVAL: TimeDelta = TimeDelta::from_secs(5);
 /// Maximum time spent on comparisons per run.
 const TIME_BUDGET: Duration = Duration::from_millis(500);
 
@@ -111,12 +111,24 @@ impl RegionComparison<'_> {
         let interval = TimeDelta::from_std(self.spec.interval.0);
         let mut difference = None;
         let mut delay = interval;
-        let series = series::list_for_monitor(tx, self.organisation_id, self.id, None).await?;
+        let mut series = series::list_for_monitor(tx, self.organisation_id, self.id, None).await?;
+        if previous_difference.is_some() {
+            // A region that has been removed can't show that it agrees again.
+            let monitors = states::load_monitors(tx, self.organisation_id, &[self.id]).await?;
+            let is_voting = |name: &str| {
+                let mut regions = monitors.iter().flat_map(|monitor| &monitor.regions);
+                regions.any(|region| region.region == name && region.vote_exclusion.is_none())
+            };
+            series.retain(|series| is_voting(&series.region));
+        }
+
         for aspect in self.spec.agree.iter().copied().filter(|_| self.spec.enabled) {
             let query_for_step = |step: i64| ComparisonFilter {
                 revision: self.revision,
                 aspect,
                 step,
+                // Closely spaced checks can verify a mismatch, but would detect one too early.
+                includes_extra_checks: previous_difference.is_some() && step == 1,
                 since: self.now
                     - MAX_REGION_LAG
                     - interval.saturating_mul(step * (CHECKS_PER_REGION as i64 + 2)),

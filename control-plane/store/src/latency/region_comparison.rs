@@ -102,8 +102,6 @@ pub async fn load_monitors(
             let key = (id, monitor_region.region_id?);
             let status = view(monitor_region, Thresholds::from_spec(spec).stale_after, now);
             let baseline = baselines.get(&key).copied().unwrap_or_default();
-            let has_mismatch =
-                monitor_region.mismatch_in(&status).is_some_and(|mismatch| !mismatch.is_recovering);
             let check = latest_results.remove(&key);
             let slowdown = open_slowdowns.remove(&key);
             let duration = check.as_ref().and_then(results::CurrentResult::duration);
@@ -125,7 +123,7 @@ pub async fn load_monitors(
                         .zip(baseline.limit)
                         .map(|(duration, limit)| duration > limit),
                     certificate: baseline.certificate,
-                    has_mismatch,
+                    mismatch: monitor_region.mismatch.clone(),
                     baseline_delay: baseline.delay,
                 }
             })

@@ -77,7 +77,7 @@ pub async fn load_monitors(
                     region_id: region.map(|region| region.id),
                     assignment: key.and_then(|key| current_assignments.remove(&key)),
                     row: key.and_then(|key| states.remove(&key)),
-                    mismatch: difference.and_then(|diff| diff.for_region(check_revision, &name)),
+                    mismatch: difference.and_then(|diff| diff.for_region(&spec, &name)),
                     vote_exclusion: None,
                     failure_rate: None,
                     region: name,
