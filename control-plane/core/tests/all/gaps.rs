@@ -21,7 +21,7 @@ fn totals(phases: [i64; 5]) -> ChartPoint {
 
 fn sydney_gap(http: Value, sydney: &ChartPoint, redirects: [Option<u32>; 2]) -> Option<Gap> {
     let spec = json!({ "name": "shop", "target": "https://shop.test", "http": http });
-    let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap();
+    let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("a valid monitor");
     let paris = totals(NEAR);
     let address = Some("192.0.2.7:443");
     let regions = [
