@@ -37,3 +37,12 @@ fn notification_snapshots_are_up_to_date() {
         );
     }
 }
+
+#[test]
+fn group_recovery_counts_monitors_that_are_down_again() {
+    let manifest_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let scenario =
+        load(&manifest_dir.join("scenarios/regressions/member-down-again.toml")).unwrap();
+    let page = render_page(&scenario);
+    assert!(page.contains("(1 down again): recovered after"), "{page}");
+}

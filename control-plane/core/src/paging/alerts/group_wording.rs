@@ -100,6 +100,15 @@ impl<'a> Reconciler<'a> {
         self.snapshot.failure_ended_at(incident).is_none()
     }
 
+    /// Returns `true` if the monitor recovered from this outage, but is now in another one.
+    fn is_down_again(&self, incident: &Incident) -> bool {
+        let monitor = self.snapshot.paging.monitor(incident);
+        incident.finding().is_outage()
+            && incident.resolved_at.is_some()
+            && unrecovered_end(incident).is_none()
+            && monitor.is_some_and(|monitor| monitor.verdict == Verdict::Down)
+    }
+
     /// Returns a one-sentence summary of the whole group, for the API and the console.
     pub(super) fn group_summary(&self, group: &StoredGroup, incidents: &[&Incident]) -> String {
         let latest_incidents = latest_per_subject(incidents.to_vec());
@@ -119,7 +128,11 @@ impl<'a> Reconciler<'a> {
 
     fn build_notice_group(&self, view: GroupView<'a>, is_resolution: bool) -> NoticeGroup {
         let GroupView { group, counted, mut own, new_ids, context_ids } = view;
-        let (title, summary) = title_and_summary(&group, &counted, self.snapshot);
+        let (mut title, summary) = title_and_summary(&group, &counted, self.snapshot);
+        let relapse_count = own.iter().filter(|incident| self.is_down_again(incident)).count();
+        if is_resolution && relapse_count > 0 {
+            title += &format!(" ({relapse_count} down again)");
+        }
 
         // If the list will be truncated, sort new, failing and unrecovered members first so that
         // they remain visible.
