@@ -244,6 +244,8 @@ fn owning_incident(
 ) -> Option<IncidentId> {
     let covers_outage = |incident: &&ExistingIncident| {
         let is_separate = |down_at: Timestamp| {
+            // An earlier repair may have moved the incident's start past its opening.
+            let down_at = down_at.max(incident.started_at);
             is_late && down_at < outage.started_at && outage.ended_at.is_some() && !incident.flaps
         };
         // Ignore incidents that start after the window, because the outage may not last until then.

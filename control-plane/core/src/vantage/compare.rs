@@ -4,7 +4,7 @@ use super::{
     AgentObservation, CONFIRMATION_GRACE, MAX_SUDDEN_FAILURE_AGE, MIN_UNRELATED_TARGETS,
     ObservedTarget, RECENT_OBSERVATION_WINDOW, TrustInput,
 };
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An agent's observation of a target, and how it compares with other agents' observations.
@@ -87,6 +87,10 @@ fn classify_peer(
     let Some(failing_since) = observation.failing_since else {
         return if is_trusted { PeerResult::Healthy } else { PeerResult::Inconclusive };
     };
+
+    // Just after a new failure, a peer's success is its confirmation check rather than a recovery.
+    let is_new_failure = observation.observed_at <= failing_since + CONFIRMATION_GRACE;
+    let grace = if is_new_failure { CONFIRMATION_GRACE } else { TimeDelta::ZERO };
     match (peer.failing_since, peer.healthy_since) {
         (Some(_), _) if is_trusted => PeerResult::Failing,
         // Both agents started failing at about the same time, so the peer confirms the failure.
@@ -108,9 +112,7 @@ fn classify_peer(
         _ if peer.observed_at < failing_since => PeerResult::Inconclusive,
         // The peer saw a recovery after this agent's latest check, so this agent's next check may
         // succeed too.
-        (_, Some(healthy_since))
-            if healthy_since > observation.observed_at + CONFIRMATION_GRACE =>
-        {
+        (_, Some(healthy_since)) if healthy_since > observation.observed_at + grace => {
             PeerResult::Pending
         }
         _ => PeerResult::Healthy,

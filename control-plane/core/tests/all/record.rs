@@ -703,3 +703,23 @@ fn last_quorum_failure_ignores_the_region_that_fails_longest() {
     let outages = compute_full_history(history, 10).outages;
     assert_eq!(outages[0].last_failed_at.map(|at| at.as_secs()), Some(6));
 }
+
+#[test]
+fn incident_whose_start_was_corrected_keeps_its_outage() {
+    let VerdictHistory { outages, .. } =
+        compute_full_history(build_history(&["......xxxx.........."], &[]), 20);
+    let incident = ExistingIncident {
+        id: IncidentId::from_u128(7),
+        started_at: ts(6 * SECOND),
+        ended_at: Some(ts(10 * SECOND)),
+        last_down_at: Some(ts(3 * SECOND)),
+        notified_at: Some(ts(4 * SECOND)),
+        flaps: false,
+        is_rate: false,
+        is_local: false,
+    };
+
+    let repairs =
+        plan_repairs(&outages, &[incident], &full_window(20), RecomputeCause::LateResults);
+    assert!(matches!(repairs[..], [IncidentRepair::UpdateSpan { .. }]), "{repairs:?}");
+}

@@ -173,6 +173,13 @@ fn last_agent_to_see_recovery_is_not_marked_faulty() {
     }
     assert!(plan_trust(&recovery_input, NOW).is_empty());
 
+    // It makes no difference if the targets recovered just after its latest check.
+    for target in &mut recovery_input.targets[..3] {
+        set_failing(&mut target.observations[0], NOW - ms(60_000), NOW - ms(6_500));
+        set_healthy(&mut target.observations[2], NOW - ms(5_000), NOW - ms(5_000));
+    }
+    assert!(plan_trust(&recovery_input, NOW).is_empty());
+
     // Agent `a` checks again and still fails.
     for target in &mut recovery_input.targets[..3] {
         set_failing(&mut target.observations[0], NOW - ms(60_000), NOW - ms(2_000));
