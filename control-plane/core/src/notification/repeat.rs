@@ -178,7 +178,12 @@ impl Recurrence {
 
         let first_start = to_local(first_occurrence.start)?;
         let first_end = to_local(first_occurrence.end)?;
-        let duration = first_end.duration_since(first_start);
+        let mut duration = first_end.duration_since(first_start);
+        if !duration.is_positive() {
+            // The clocks went back during the first occurrence, so use the elapsed time.
+            let elapsed = first_occurrence.end.saturating_since(first_occurrence.start);
+            duration = jiff::SignedDuration::from_millis(elapsed.as_millis());
+        }
         let cutoff = range.end.min(self.until);
         let last_day = to_local(cutoff)?.date();
 
@@ -188,16 +193,13 @@ impl Recurrence {
         let mut occurrences = Vec::new();
         while day <= last_day {
             if self.starts_on(day) {
-                let mut local_start = day.to_datetime(first_start.time());
-                if !self.monthly.is_empty() {
-                    // If a clock change skips the start time, shift the whole window so that the
-                    // month still has an occurrence.
-                    local_start = to_local(to_timestamp(local_start)?)?;
-                }
-                let end = to_timestamp(local_start.checked_add(duration).ok()?)?.min(self.until);
-                let start = to_timestamp(local_start)?;
-                if start >= first_occurrence.start && start < cutoff && end > range.start.max(start)
-                {
+                // If a clock change skips the start time, the round trip shifts the whole window.
+                let start = to_timestamp(day.to_datetime(first_start.time()))?;
+                let end = to_timestamp(to_local(start)?.checked_add(duration).ok()?)?;
+                // The first occurrence may start in the second pass of a repeated hour.
+                let start = start.max(first_occurrence.start);
+                let end = end.min(self.until);
+                if start < cutoff && end > range.start.max(start) {
                     occurrences.push(start..end);
                 }
             }
@@ -247,6 +249,32 @@ mod tests {
             ["2026-10-18T02:00:00Z", "2026-10-25T03:00:00Z", "2026-11-01T03:00:00Z"]
         );
         assert!(occurrences.iter().all(|time| time.end - time.start == ms(2 * 3_600_000)));
+    }
+
+    #[test]
+    fn window_shifts_as_a_whole_if_its_start_is_skipped() {
+        let day = parse_time("2027-03-28T00:00+01")..parse_time("2027-03-29T00:00+02");
+        for schedule in [sundays(), Recurrence { weekdays: Vec::new(), ..sundays() }] {
+            for (usual, shifted) in
+                [(["02:00", "03:00"], ["03:00", "04:00"]), (["02:30", "03:15"], ["03:30", "04:15"])]
+            {
+                let [start, end] = usual.map(|time| parse_time(&format!("2027-03-21T{time}+01")));
+                let [from, to] = shifted.map(|time| parse_time(&format!("2027-03-28T{time}+02")));
+                let expected = from..to;
+                assert_eq!(schedule.occurrences(&(start..end), &day), [expected]);
+            }
+        }
+    }
+
+    #[test]
+    fn window_that_starts_in_a_repeated_hour_occurs_and_recurs() {
+        for times in [["02:00+02", "02:00+01"], ["02:30+01", "03:30+01"]] {
+            let [start, end] = times.map(|time| parse_time(&format!("2027-10-31T{time}")));
+            let range = start..start + TimeDelta::from_days(8);
+            let occurrences = sundays().occurrences(&(start..end), &range);
+            assert_eq!(occurrences[0].start, start);
+            assert_eq!(occurrences[1].end - occurrences[1].start, end - start);
+        }
     }
 
     #[test]
