@@ -39,7 +39,9 @@ impl HttpConnection {
             }
             let login =
                 HeaderValue::from_str(login.expose()).ok().filter(|login| !login.is_empty());
-            request.headers_mut().extend(login.map(|login| (PROXY_AUTHORIZATION, login)));
+            if let Some(login) = login {
+                request.headers_mut().insert(PROXY_AUTHORIZATION, login);
+            }
         }
         self.sender.send_request(request).await
     }

@@ -13,12 +13,12 @@ use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const METHODS: [&str; 3] = ["POST", "PUT", "PATCH"];
 /// Headers that users can't set, because we always send them or they would affect where the request
 /// goes.
-const RESERVED_HEADERS: [&str; 7] = [
+const RESERVED_HEADERS: [&str; 10] = [
     "host",
     "content-length",
     "content-type",
@@ -26,6 +26,9 @@ const RESERVED_HEADERS: [&str; 7] = [
     "connection",
     "upgrade",
     "user-agent",
+    "webhook-id",
+    "webhook-signature",
+    "webhook-timestamp",
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,8 +102,10 @@ impl Channel for CustomConfig {
             let message = format!("must have at most {MAX_CUSTOM_HEADERS} headers");
             problems.push(FieldProblem::new("config.headers", message));
         }
+        let mut names = BTreeSet::new();
         for (name, value) in self.headers.iter().take(MAX_CUSTOM_HEADERS) {
-            problems.extend(validate_header(name, value));
+            let is_duplicate = !names.insert(name.to_ascii_lowercase());
+            problems.extend(validate_header(name, value, is_duplicate));
         }
 
         let bodies = [("config.body", Some(&self.body))];
@@ -148,20 +153,30 @@ impl Channel for CustomConfig {
             url: self.url.clone(),
             content_type: HttpRequest::JSON_CONTENT_TYPE,
             body: render_json(body, &placeholder_values(outgoing)).to_string(),
-            headers: self.headers.clone().into_iter().collect(),
+            // Versions up to 0.5.0 stored capitalised signature headers.
+            headers: self
+                .headers
+                .clone()
+                .into_iter()
+                .filter(|(name, _)| !is_reserved(name))
+                .collect(),
         })
     }
 }
 
-fn validate_header(name: &str, value: &str) -> Option<FieldProblem> {
+fn is_reserved(name: &str) -> bool {
+    RESERVED_HEADERS.iter().any(|reserved| reserved.eq_ignore_ascii_case(name))
+}
+
+fn validate_header(name: &str, value: &str, is_duplicate: bool) -> Option<FieldProblem> {
     let is_valid_name =
         !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
     let message = if !is_valid_name {
         "header name must contain only letters, digits and hyphens"
-    } else if RESERVED_HEADERS.contains(&name.to_ascii_lowercase().as_str())
-        || name.starts_with("webhook-")
-    {
+    } else if is_reserved(name) {
         "is a reserved header and cannot be set"
+    } else if is_duplicate {
+        "is set twice, because header names are case-insensitive"
     } else if value.len() > MAX_CUSTOM_HEADER_CHARS
         || !value.bytes().all(|b| (32..127).contains(&b))
     {

@@ -2,7 +2,7 @@
 
 use super::formatting::{
     display_urgency, escape_and_truncate, escape_markdown, footer_text, format_chat_summary,
-    format_lists, page_url,
+    format_lists, markdown_link, page_url,
 };
 use super::webhook::validate_url;
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
@@ -141,7 +141,7 @@ fn looks_like_webhook_url(url: &str) -> bool {
 
 fn build_message(outgoing: &OutgoingMessage) -> Value {
     let content = &outgoing.message;
-    let link = |link: &Link| format!("[{}]({})  ", link.label, link.url.replace(')', "%29"));
+    let link = |link: &Link| markdown_link(link.label, &link.url) + "  ";
     let runbook = content.runbook_url().map(|url| Link { label: Fact::RUNBOOK, url });
     let links: String = content.actions.iter().chain(&runbook).map(link).collect();
     let text = [format_chat_summary(content), format_lists(content)].join("\n\n");

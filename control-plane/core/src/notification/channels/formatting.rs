@@ -184,6 +184,27 @@ pub(super) fn escape_and_truncate(
     output
 }
 
+/// Formats a Markdown link, encoding the characters that could move the end of its URL.
+pub(super) fn markdown_link(label: &str, url: &str) -> String {
+    let url = url.replace('(', "%28").replace(')', "%29").replace('\\', "%5C");
+    format!("[{label}]({url})")
+}
+
+/// Escapes HTML tags and entities.
+pub(super) fn escape_html(c: char) -> Option<&'static str> {
+    Some(match c {
+        '&' => "&amp;",
+        '<' => "&lt;",
+        '>' => "&gt;",
+        _ => return None,
+    })
+}
+
+/// Disarms HTML tags in a title. Entities would show in push notifications, which are plain text.
+pub(super) fn escape_html_title(c: char) -> Option<&'static str> {
+    (c == '<').then_some("‹")
+}
+
 /// Escapes Markdown, mentions and links.
 pub(super) fn escape_markdown(c: char) -> Option<&'static str> {
     Some(match c {

@@ -2,7 +2,8 @@
 //! thread per incident.
 
 use super::formatting::{
-    escape_and_truncate, footer_text, format_chat_summary, format_lists, message_links,
+    escape_and_truncate, escape_html, escape_html_title, footer_text, format_chat_summary,
+    format_lists, message_links,
 };
 use super::webhook::validate_url;
 use super::{Channel, KindInfo, SecretText};
@@ -69,8 +70,7 @@ impl Channel for GoogleChatConfig {
 /// Builds the message as a card, because markup can't be escaped in the plain `text` field.
 fn build_message(outgoing: &OutgoingMessage) -> Value {
     let content = &outgoing.message;
-    let title =
-        escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
+    let title = escape_and_truncate(&content.headline, MAX_CHAT_TITLE_CHARS, escape_html_title);
     let texts = [format_chat_summary(content), format_lists(content), footer_text(outgoing)];
     let paragraph = |text: &String| json!({ "textParagraph": { "text": escape_and_truncate(text, MAX_CHAT_TEXT_CHARS, escape) } });
     // Google Chat rejects empty paragraphs.
@@ -88,11 +88,5 @@ fn build_message(outgoing: &OutgoingMessage) -> Value {
 }
 
 fn escape(c: char) -> Option<&'static str> {
-    Some(match c {
-        '&' => "&amp;",
-        '<' => "&lt;",
-        '>' => "&gt;",
-        '\n' => "<br>",
-        _ => return None,
-    })
+    if c == '\n' { Some("<br>") } else { escape_html(c) }
 }

@@ -2,7 +2,7 @@
 
 use super::formatting::{
     display_urgency, escape_and_truncate, escape_markdown, footer_text, format_chat_summary,
-    format_lists, message_links,
+    format_lists, markdown_link, message_links,
 };
 use super::webhook::validate_url;
 use super::{Channel, KindInfo, SecretText};
@@ -52,7 +52,7 @@ impl Channel for MattermostConfig {
 
 fn build_message(outgoing: &OutgoingMessage) -> Value {
     let content = &outgoing.message;
-    let link = |(label, url): (&str, String)| format!("[{label}]({})", url.replace(')', "%29"));
+    let link = |(label, url): (&str, String)| markdown_link(label, &url);
     let links: Vec<String> = message_links(outgoing).into_iter().map(link).collect();
     let text = [format_chat_summary(content), format_lists(content)].join("\n\n");
     let text = escape_and_truncate(text.trim_end(), MAX_CHAT_TEXT_CHARS, escape);

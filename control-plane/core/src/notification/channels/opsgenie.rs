@@ -2,8 +2,9 @@
 //! Opsgenie. Both use the same API.
 
 use super::formatting::{
-    Urgency, alert_resolved_at, current_alert_key, escape_and_truncate, footer_text, format_lists,
-    format_summary, page_url, replaced_alert_key, urgency,
+    Urgency, alert_resolved_at, current_alert_key, escape_and_truncate, escape_html,
+    escape_html_title, footer_text, format_lists, format_summary, page_url, replaced_alert_key,
+    urgency,
 };
 use super::webhook::validate_url;
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
@@ -89,7 +90,7 @@ impl Channel for OpsgenieConfig {
             footer_text(outgoing),
         ];
         let text: Vec<String> = text.into_iter().filter(|part| !part.is_empty()).collect();
-        let text = escape_and_truncate(&text.join("\n\n"), MAX_OPSGENIE_TEXT_CHARS, |_| None);
+        let text = escape_and_truncate(&text.join("\n\n"), MAX_OPSGENIE_TEXT_CHARS, escape_html);
         let priority = priority(outgoing);
 
         // Without `identifierType`, the API accepts the request but does nothing.
@@ -101,8 +102,11 @@ impl Channel for OpsgenieConfig {
                 json!({ "note": text, "source": "HyperVerge" }),
             ),
             NoticeKind::Opened | NoticeKind::Widened | NoticeKind::Reminder => {
-                let message =
-                    escape_and_truncate(&content.headline, MAX_OPSGENIE_MESSAGE_CHARS, |_| None);
+                let message = escape_and_truncate(
+                    &content.headline,
+                    MAX_OPSGENIE_MESSAGE_CHARS,
+                    escape_html_title,
+                );
                 let body = json!({
                     "message": message, "alias": alias, "description": text,
                     "priority": priority, "source": "HyperVerge",

@@ -4,7 +4,8 @@
 //! prevents a monitor name or a target's response from injecting mentions or links.
 
 use super::formatting::{
-    escape_and_truncate, footer_text, format_chat_summary, format_lists, message_links, page_url,
+    escape_and_truncate, escape_html, footer_text, format_chat_summary, format_lists,
+    message_links, page_url,
 };
 use super::webhook::validate_url;
 use super::{Channel, KindInfo, SecretText};
@@ -141,12 +142,7 @@ fn plain_text(text: &str, limit: usize) -> Value {
 
 /// Escapes `&`, `<` and `>` as HTML entities, and truncates the result to `limit`.
 fn escape_text(text: &str, limit: usize) -> String {
-    escape_and_truncate(text, limit, |c| match c {
-        '&' => Some("&amp;"),
-        '<' => Some("&lt;"),
-        '>' => Some("&gt;"),
-        _ => None,
-    })
+    escape_and_truncate(text, limit, escape_html)
 }
 
 #[cfg(test)]

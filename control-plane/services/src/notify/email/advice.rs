@@ -1,7 +1,7 @@
 //! Explains which setting to change after an SMTP session fails.
 
-use super::ServerSource;
 use super::session::SessionError;
+use super::{EmailSender, ServerSource};
 use crate::limits::MAX_DELIVERY_ERROR_CHARS;
 use crate::notify::attempt::to_single_line;
 use crate::notify::connect::ConnectError;
@@ -14,11 +14,28 @@ const CHECK_SECURITY: &str =
 /// The reply of a server that requires authentication or STARTTLS first (RFC 4954 and RFC 3207).
 const AUTHENTICATION_REQUIRED: u16 = 530;
 
+const CHECK_PASSWORD: &str = "check the username and password";
+const USE_OAUTH: &str = "use OAuth: set [mail] smtp_url and [mail_oauth] in control-plane.toml";
+
+/// Advice for replies that contain a lower-case phrase. The first match wins, because Microsoft 365
+/// uses 5.7.139 both for a wrong password and for policies that no password can satisfy.
+const PROVIDER_ADVICE: [(&str, &str); 9] = [
+    ("smtpclientauthentication is disabled", "ask your admin to enable SMTP AUTH for the mailbox"),
+    ("basic authentication is", USE_OAUTH),
+    ("security defaults", "security defaults block this login: use OAuth ([mail_oauth])"),
+    ("credentials were incorrect", CHECK_PASSWORD),
+    ("password has expired", "renew the account's password"),
+    ("account is locked", "ask your admin to unlock the account"),
+    ("5.7.139", "ask your admin about SMTP AUTH and sign-in policies, or use OAuth"),
+    ("application-specific password", "use an app password, or OAuth"),
+    ("web browser", "sign in to the account in a browser to unblock it"),
+];
+
 /// Describes the failure in one line. A long server reply is truncated, so that the advice fits.
-pub(super) fn describe(error: &SessionError, source: ServerSource) -> String {
+pub(super) fn describe(error: &SessionError, sender: &EmailSender) -> String {
     let advice = match error {
-        SessionError::Connect(error) => connection_advice(error, source),
-        SessionError::Smtp { step, source } => reply_advice(step, source),
+        SessionError::Connect(error) => connection_advice(error, sender.source),
+        SessionError::Smtp { step, source } => reply_advice(step, source, sender),
         SessionError::Timeout { step: "hello", .. } => Some(CHECK_SECURITY),
         SessionError::Timeout { .. } => None,
     };
@@ -69,20 +86,26 @@ fn connection_advice(error: &ConnectError, source: ServerSource) -> Option<&'sta
     })
 }
 
-fn reply_advice(step: &str, error: &SmtpError) -> Option<&'static str> {
+fn reply_advice(step: &str, error: &SmtpError, sender: &EmailSender) -> Option<&'static str> {
+    let reply = error.to_string().to_ascii_lowercase();
+    let known_reply = PROVIDER_ADVICE.iter().find(|(phrase, _)| reply.contains(phrase));
+    // A later reply would describe the recipient's account.
+    if let ("login" | "sender", Some((_, advice))) = (step, known_reply) {
+        return Some(advice);
+    }
+
     let code = error.status().map(u16::from);
     Some(match step {
-        // Microsoft 365 rejects passwords with 5.7.30 or 5.7.139, but the latter has other causes too.
-        _ if error.to_string().to_ascii_lowercase().contains("basic authentication is") => {
-            "use OAuth: set [mail] smtp_url and [mail_oauth] in control-plane.toml"
-        }
         _ if code == Some(AUTHENTICATION_REQUIRED) => {
             "use STARTTLS or TLS, with a username and password"
         }
         "hello" if code.is_none() => CHECK_SECURITY,
         "STARTTLS" if error.is_client() => CHECK_SECURITY,
         "login" if error.is_client() => "use STARTTLS or TLS, or remove the username",
-        "login" if error.is_permanent() => "check the username and password",
+        "login" if error.is_permanent() && sender.oauth_tokens.is_some() => {
+            "check that the [mail_oauth] application may send as this user"
+        }
+        "login" if error.is_permanent() => CHECK_PASSWORD,
         "sender" if error.is_permanent() => {
             "check that this account may send from the From address"
         }

@@ -4,7 +4,7 @@
 //! Before the message's terminating dot, nothing has been delivered. After the dot, only the
 //! server's reply shows whether the message was accepted.
 
-use super::{EmailSender, ServerSource, advice};
+use super::{EmailSender, advice};
 use crate::limits::{MAX_DELIVERY_ERROR_CHARS, MAX_RECEIVER_RESPONSE_BYTES};
 use crate::notify::attempt::to_single_line;
 use crate::notify::connect::{ConnectError, Connector, Stream};
@@ -80,14 +80,14 @@ pub(super) async fn send(
     message: &Message,
     progress: &SendProgress,
 ) -> AttemptResult {
-    let EmailSender { connector, server, source, .. } = sender;
+    let EmailSender { connector, server, .. } = sender;
     let mut connection = match start_transaction(connector, server, login, message).await {
         Ok(connection) => connection,
         Err(error) => {
             if let SessionError::Connect(error) = &error {
                 progress.record_connect_error(error);
             }
-            return classify_setup_error(&error, *source);
+            return classify_setup_error(&error, sender);
         }
     };
 
@@ -212,8 +212,8 @@ fn is_permanent_failure(error: &lettre::transport::smtp::Error) -> bool {
         && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|marker| text.contains(marker))
 }
 
-fn classify_setup_error(error: &SessionError, source: ServerSource) -> AttemptResult {
-    let reason = advice::describe(error, source);
+fn classify_setup_error(error: &SessionError, sender: &EmailSender) -> AttemptResult {
+    let reason = advice::describe(error, sender);
     match error {
         SessionError::Smtp { source, .. } if is_permanent_failure(source) => {
             AttemptResult::Rejected { error: reason }
