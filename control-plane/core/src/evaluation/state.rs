@@ -4,7 +4,15 @@
 use super::{MonitorSnapshot, MonitorState};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::OpenIncident;
+use crate::results::MAX_CLOCK_SKEW;
 use crate::time::Timestamp;
+
+impl MonitorState {
+    /// Returns `true` if the clock has been set back to before the verdict started.
+    pub fn starts_in_future(&self, now: Timestamp) -> bool {
+        self.since > now.saturating_add(MAX_CLOCK_SKEW)
+    }
+}
 
 /// Returns the monitor's state after applying `evaluation`.
 pub(super) fn next_state(
@@ -36,6 +44,9 @@ pub(super) fn next_state(
 fn verdict_since(state: &MonitorState, evaluation: &Evaluation, now: Timestamp) -> Timestamp {
     if state.verdict == evaluation.verdict {
         return state.since;
+    }
+    if state.starts_in_future(now) {
+        return now;
     }
     if evaluation.verdict.severity_rank() > state.verdict.severity_rank() {
         return evaluation.since.unwrap_or(now).max(state.since);

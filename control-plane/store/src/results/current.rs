@@ -5,6 +5,7 @@ use crate::history::decode_outcome;
 use crate::{StoreError, Tx, fetch_bulk, fetch_bulk_by_monitor, params};
 use hyperverge_control_core::correlation::LatestOutcome;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::outcome::{Outcome, Phases};
 use serde::Deserialize;
@@ -12,7 +13,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Builds a bulk query over the latest check `c` of each series `s`, for the monitors
-/// in `$2`. `$tables` must include `s`, and `$filter` restricts the checks that count.
+/// in `$3`. `$2` is [`max_due_time`]. `$tables` must include `s`, and `$filter` restricts the checks
+/// that count.
 ///
 /// The latest check is the one due last. Among confirmation checks, the last to start wins.
 macro_rules! latest_checks_sql {
@@ -21,19 +23,25 @@ macro_rules! latest_checks_sql {
             $crate::Dialect::Sqlite => $crate::bulk_select_sql!($tx, $columns, bytes $bytes, uuids $uuids,
                 concat!("FROM ", $tables, " CROSS JOIN checks c WHERE c.rowid = (SELECT rowid ",
                     latest_checks_sql!($filter), ") AND ", $conditions, " AND s.monitor_id "),
-                in_list "$2"),
+                in_list "$3"),
             $crate::Dialect::Postgres => $crate::bulk_select_sql!($tx, $columns, bytes $bytes, uuids $uuids,
                 concat!("FROM ", $tables, " CROSS JOIN LATERAL (SELECT * ",
                     latest_checks_sql!($filter), ") c WHERE ", $conditions, " AND s.monitor_id "),
-                in_list "$2"),
+                in_list "$3"),
         }
     };
     ($filter:literal) => {
-        concat!("FROM checks WHERE series = s.id AND burst_index >= 0 AND ", $filter,
+        concat!("FROM checks WHERE series = s.id AND due_us <= $2 AND burst_index >= 0 AND ", $filter,
             " ORDER BY due_us DESC, revision DESC, burst_index DESC LIMIT 1")
     };
 }
 pub(crate) use latest_checks_sql;
+
+/// Returns the latest time at which a current check can be due. Checks that are due later were
+/// stored before the clock was set back, and would hide newer results.
+pub(crate) async fn max_due_time(tx: &mut Tx) -> Result<TimestampMicros, StoreError> {
+    Ok((tx.now().await? + MAX_CLOCK_SKEW).to_micros())
+}
 
 /// A monitor's latest result in one region.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,8 +93,9 @@ pub async fn load_current(
         "s.organisation_id = $1 AND g.organisation_id = $1 AND g.id = s.region_id
             AND a.organisation_id = $1 AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
             AND a.ended_at IS NULL");
+    let until = max_due_time(tx).await?;
     let rows: Vec<CurrentRow> =
-        fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids).await?;
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id, until], monitor_ids).await?;
     Ok(rows.into_iter().map(|row| ((row.monitor_id, row.region_id), row.into_result())).collect())
 }
 
@@ -166,10 +175,11 @@ pub async fn load_current_outcomes(
         bytes [], uuids ["s.monitor_id"], "series s CROSS JOIN assignments a", 
         "+revision BETWEEN COALESCE(a.check_revision, a.revision) AND a.revision",
         "s.organisation_id = $1
-            AND s.region_id = (SELECT id FROM regions WHERE organisation_id = $1 AND name = $3)
+            AND s.region_id = (SELECT id FROM regions WHERE organisation_id = $1 AND name = $4)
             AND a.organisation_id = $1 AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
             AND a.ended_at IS NULL");
-    let rows = fetch_bulk(tx, sql, params![organisation_id, monitor_ids, region]).await?;
+    let until = max_due_time(tx).await?;
+    let rows = fetch_bulk(tx, sql, params![organisation_id, until, monitor_ids, region]).await?;
     let to_entry = |OutcomeRow { started_at, outcome, reason, monitor_id }| {
         let outcome = decode_outcome(outcome);
         (monitor_id, LatestOutcome::from_result(started_at.to_millis(), outcome, reason.as_deref()))

@@ -8,9 +8,10 @@ use super::unconfirmed::find_unconfirmed_failures;
 use super::{MonitorState, load_verdicts};
 use crate::limits::MAX_LAG;
 use crate::monitors::Monitor;
-use crate::{Row, StoreError, Tx, params};
+use crate::{Row, StoreError, Tx, params, presence};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::liveness::listening_since;
 use hyperverge_control_core::overload::STALE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeMap;
@@ -114,6 +115,17 @@ pub async fn load_display_verdicts(
 ) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
     let lagging_monitors = LaggingMonitors::load(tx, organisation_id, Some(monitor_ids)).await?;
     let mut states = load_verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
+
+    // A verdict from before the clock was set back has held at least since that change, which
+    // starts a new period of gateway uptime.
+    let now = tx.now().await?;
+    if states.values().any(|state| state.starts_in_future(now)) {
+        let changed_at = listening_since(&presence::recent_gateway_periods(tx, now).await?, now);
+        for state in states.values_mut().filter(|state| state.starts_in_future(now)) {
+            state.since = changed_at.min(now);
+        }
+    }
+
     for (id, state) in &mut states {
         (state.verdict, state.since) =
             lagging_monitors.display_verdict(*id, state.verdict, state.since);

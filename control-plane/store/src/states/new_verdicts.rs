@@ -23,7 +23,8 @@ pub async fn set_verdicts(
     states: &[MonitorState],
 ) -> Result<(), StoreError> {
     // If the history already has an entry after the new status began, use the latest entry's time
-    // instead. The time is corrected when the history is recalculated.
+    // instead. The time is corrected when the history is recalculated. If the clock was set back,
+    // also update the last entry, which would otherwise take effect when the clock catches up.
     let append_history = crate::with_rows_sql!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
@@ -31,6 +32,9 @@ pub async fn set_verdicts(
                     AND v.since > l.since AND v.since <= $3), l.since), l.verdict
         FROM listed l CROSS JOIN monitor_states m
         WHERE m.organisation_id = $1 AND m.monitor_id = l.monitor_id AND m.verdict <> l.verdict
+        UNION ALL SELECT $1, l.monitor_id, MAX(v.since), l.verdict FROM listed l CROSS JOIN verdicts v
+        WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id AND v.since > $3
+        GROUP BY l.monitor_id, l.since, l.verdict HAVING MAX(v.since) > l.since
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
     let update_states = crate::with_rows_sql!(tx, "$2",
         [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,

@@ -2,13 +2,14 @@
 
 use super::{MonitorWithRegions, load_display_verdicts, load_monitors};
 use crate::bulk_reads::deserialize_nullable_bytes;
-use crate::results::{latest_checks_sql, to_phases};
+use crate::results::{latest_checks_sql, max_due_time, to_phases};
 use crate::{Row, StoreError, Tx, fetch_bulk_by_monitor, params};
 use hyperverge_control_core::correlation::{
     CrossCheck, MonitorRegion, RegionState, RegionView, Scope, Thresholds, Verdict, VoteExclusion,
     unverified_regions, view,
 };
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -96,7 +97,11 @@ pub async fn load_overviews(
             spec: monitor.spec,
             verdict: state.verdict,
             scope: state.scope,
-            since: start.copied().flatten().unwrap_or(state.since),
+            since: start
+                .copied()
+                .flatten()
+                .filter(|at| *at <= now + MAX_CLOCK_SKEW)
+                .unwrap_or(state.since),
             items,
         })
     });
@@ -190,8 +195,10 @@ async fn load_latest_results(
             c.resolve_us, c.connect_us, c.tls_us, c.processing_us, c.transfer_us",
         bytes ["c.details"], uuids ["s.monitor_id", "s.region_id"], "series s", "TRUE",
         "s.organisation_id = $1");
+    let until = max_due_time(tx).await?;
     let rows =
-        fetch_bulk_by_monitor(tx, sql, params![organisation_id], monitor_ids.to_vec()).await?;
+        fetch_bulk_by_monitor(tx, sql, params![organisation_id, until], monitor_ids.to_vec())
+            .await?;
     let to_entry = |row: LatestRow| {
         let result = LatestResult {
             revision: row.revision,

@@ -41,6 +41,12 @@ pub(super) fn append_verdict(
     let latest = db.verdicts.range((monitor, Timestamp::MIN)..=(monitor, now)).next_back();
     let since = latest.map_or(state.since, |((_, at), _)| state.since.max(*at));
     db.verdicts.put((monitor, since), Some(state.verdict));
+
+    // An entry from before the clock was set back would take effect when the clock catches up.
+    let last = db.verdicts.range((monitor, since)..=(monitor, Timestamp::MAX)).next_back();
+    if let Some(key) = last.map(|(key, _)| *key).filter(|(_, at)| *at > since) {
+        db.verdicts.put(key, Some(state.verdict));
+    }
 }
 
 /// Replaces the stored changes in `range`, including its end.

@@ -102,7 +102,7 @@ impl CachedDashboard {
         self.history_start = if self.history_start == Timestamp::UNIX_EPOCH {
             now
         } else {
-            self.history_start.max(retention_cutoff)
+            self.history_start.clamp(retention_cutoff, now)
         };
         (self.regions, self.lag_seconds, self.refreshed_at) = (ctx.regions, ctx.lag_seconds, now);
     }
