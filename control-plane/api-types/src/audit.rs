@@ -38,12 +38,6 @@ auditable! {
         id, name, matches, channels, escalate, hours, revision, created_at, updated_at, source,
     }
 }
-auditable! {
-    Secret {
-        id, name, hosts, source, uses, used_by, value_changed_at, refreshed_at, failing_since,
-        failure, revision, created_at, updated_at, team,
-    }
-}
 auditable!(SmtpSettings { source, host, port, security, username, from });
 auditable!(Silence { comment, incident_id, shared });
 auditable! {
@@ -91,6 +85,28 @@ impl Auditable for CreatedEnrollmentToken {
             "id": id, "region": region, "created_at": created_at, "expires_at": expires_at,
             "uses": uses, "ephemeral": ephemeral, "install_note": install_note,
         })
+    }
+}
+
+impl Auditable for Secret {
+    fn audit_fields(&self) -> Value {
+        let Self {
+            id,
+            name,
+            hosts,
+            source,
+            team,
+            uses: _,
+            used_by: _,
+            value_changed_at: _,
+            refreshed_at: _,
+            failing_since: _,
+            failure: _,
+            revision: _,
+            created_at: _,
+            updated_at: _,
+        } = self;
+        json!({ "id": id, "name": name, "hosts": hosts, "source": source, "team": team })
     }
 }
 

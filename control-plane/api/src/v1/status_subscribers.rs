@@ -8,7 +8,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::SubscriberId;
-use hyperverge_control_store::{audit, status_subscribers};
+use hyperverge_control_store::{audit, names, status_subscribers};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -65,8 +65,10 @@ async fn delete(
     let page_id = status_subscribers::remove(&mut tx, caller.organisation, id).await?;
     let page_id = page_id.ok_or_else(|| Problem::not_found(RESOURCE_NAME))?;
     teams::authorise(&mut tx, caller, &page_id).await?;
-    // Leave the name empty to keep the subscriber's address out of the audit log.
-    audit::record_action(&mut tx, &caller, "deleted", ("status-subscriber", id, "")).await?;
+    // The subject is the page, to keep the subscriber's address out of the audit log.
+    let page = names::STATUS_PAGES.find_name(&mut tx, caller.organisation, page_id).await?;
+    let page = page.unwrap_or_default();
+    audit::record_action(&mut tx, &caller, "deleted", ("status-subscriber", id, &page)).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -16,8 +16,9 @@ pub use field::Field;
 use serde_json::{Map, Value, json};
 use std::ops::Deref;
 
-/// Fields that are set by the server rather than by users, and so are omitted from diffs.
-const SERVER_MANAGED_FIELDS: [&str; 15] = [
+/// Fields that are set by the server rather than by users, and so are omitted from diffs. This
+/// applies to every resource, so omit any other field in that resource's [`Auditable`] instead.
+const SERVER_MANAGED_FIELDS: [&str; 10] = [
     "id",
     "revision",
     "created_at",
@@ -27,12 +28,7 @@ const SERVER_MANAGED_FIELDS: [&str; 15] = [
     "warnings",
     "unknown_monitors",
     "next_starts_at",
-    "uses",
-    "used_by",
-    "value_changed_at",
-    "refreshed_at",
     "failing_since",
-    "failure",
 ];
 /// Maximum size of a serialised diff.
 const MAX_DIFF_BYTES: usize = 32_768;

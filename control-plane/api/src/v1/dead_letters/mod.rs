@@ -69,10 +69,10 @@ fn not_found() -> Problem {
 async fn discard_dead_letter(api: &Api, caller: Caller, id: DeliveryId) -> Result<(), Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    authorise(&mut tx, caller, id).await?;
+    let channel = authorise(&mut tx, caller, id).await?;
     if !deliveries::discard(&mut tx, caller.organisation, id, now).await? {
         return Err(not_found());
     }
-    audit::record_action(&mut tx, &caller, "discarded", ("dead-letter", id, "")).await?;
+    audit::record_action(&mut tx, &caller, "discarded", ("dead-letter", id, &channel.name)).await?;
     Ok(tx.commit().await?)
 }

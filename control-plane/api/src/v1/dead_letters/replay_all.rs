@@ -57,7 +57,7 @@ pub(super) async fn replay_all(
 
     let changes = Diff::added(&Field::Replayed(replayed_count));
     let kind = "dead-letter";
-    let name = name.as_deref().unwrap_or_default();
+    let name = name.as_deref().map_or("all channels", str::trim);
     let entry = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;

@@ -44,7 +44,7 @@ impl Resource for types::EnrollmentToken {
     const KIND: &'static Kind = &KIND;
 
     fn identity(&self) -> Identity<'_> {
-        Identity { id: self.id, name: "", revision: 1 }
+        Identity { id: self.id, name: &self.region, revision: 1 }
     }
 
     async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
