@@ -2,10 +2,15 @@
 
 use super::PatchStyle;
 use crate::{Api, Problem};
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Role;
-use hyperverge_control_store::StoreError;
 use hyperverge_control_store::names::Names;
+use hyperverge_control_store::{StoreError, Tx, audit};
 use hyperverge_protocol::json::Document;
+use hyperverge_protocol::problem::FieldProblem;
+
+/// The phrase in every error from [`Kind::unknown_reference`].
+pub(crate) const UNKNOWN_REFERENCE: &str = "that does not exist";
 
 pub(crate) struct Kind {
     /// The collection's path, such as `/status-pages`.
@@ -91,6 +96,26 @@ impl Kind {
 
     pub(crate) fn not_found(&self) -> Problem {
         Problem::not_found(self.noun)
+    }
+
+    /// Returns the error for a `field` that refers to the unknown resource `name`. If the resource
+    /// was renamed, the error includes its current name.
+    pub(crate) async fn unknown_reference(
+        &self,
+        tx: &mut Tx,
+        organisation: OrganisationId,
+        field: &str,
+        name: &str,
+    ) -> Result<FieldProblem, StoreError> {
+        let mut message = format!("refers to a {} {UNKNOWN_REFERENCE}", self.noun);
+        if let Some(names) = self.names
+            && let Some(id) = audit::find_renamed(tx, organisation, self.audit_kind, name).await?
+            && let Some(current_name) = names.find_name(tx, organisation, id).await?
+            && current_name != name
+        {
+            message = format!("{message}; {name} was renamed to {current_name}");
+        }
+        Ok(FieldProblem::new(field, message))
     }
 
     /// Maps a unique constraint violation to an error on the `name` field.

@@ -16,7 +16,7 @@ pub(crate) mod table;
 pub(crate) use changes::{Loaded, Saved, delete, load, require, save};
 pub(crate) use endpoints::Endpoints;
 pub(crate) use handlers::PatchQuery;
-pub(crate) use kind::{Kind, Schemas};
+pub(crate) use kind::{Kind, Schemas, UNKNOWN_REFERENCE};
 pub(crate) use patch::{PatchStyle, apply_patch, match_header_case, merge_patch};
 pub(crate) use request::{ParsedBody, ResourceRequest, immutable_field_errors};
 

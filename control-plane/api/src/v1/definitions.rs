@@ -46,9 +46,16 @@ pub(super) async fn validate_monitor_names(
             .await?;
     unknown_names.retain(|name| !deleted_monitors.contains_key(name));
 
-    let indices = (0..names.len()).filter(|index| unknown_names.contains(&names[*index]));
-    let message = "refers to a monitor that does not exist";
-    Ok(indices.map(|index| FieldProblem::new(format!("monitors[{index}]"), message)).collect())
+    let mut problems = Vec::new();
+    for (index, name) in names.iter().enumerate().take(MAX_MONITOR_NAMES) {
+        if unknown_names.contains(name) {
+            let field = format!("monitors[{index}]");
+            problems.push(
+                super::monitors::KIND.unknown_reference(tx, organisation, &field, name).await?,
+            );
+        }
+    }
+    Ok(problems)
 }
 
 /// Like [`validate_monitor_names`], but only checks names that are not already in

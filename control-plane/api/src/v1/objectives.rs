@@ -7,6 +7,7 @@ use crate::resource::{
     Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Schemas, SourceFilter, Stored,
     Writable,
 };
+use crate::v1::channels::lock_referenced_channels;
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types::Objective;
 use hyperverge_control_core::objective::ObjectiveSpec;
@@ -14,7 +15,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store as store;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::objectives::{self, StoredObjective};
-use hyperverge_control_store::{StoreError, Table, channels, names, references};
+use hyperverge_control_store::{StoreError, Table, names, references};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::problem::FieldProblem;
 use utoipa_axum::router::OpenApiRouter;
@@ -118,12 +119,9 @@ impl TableResource for Objective {
         let stored_names = old_row.map_or(&[][..], |old_row| &old_row.spec.monitors);
         let mut reference_errors =
             definitions::validate_added_monitors(ctx, stored_names, &row.spec.monitors).await?;
-        for index in channels::lock_by_names(ctx.tx, ctx.organisation, &row.spec.notify).await? {
-            reference_errors.push(FieldProblem::new(
-                format!("notify[{index}]"),
-                "refers to a channel that does not exist",
-            ));
-        }
+        reference_errors.extend(
+            lock_referenced_channels(ctx.tx, ctx.organisation, "notify", &row.spec.notify).await?,
+        );
         Ok(merge_problems(row.spec.validate(), reference_errors))
     }
 

@@ -14,6 +14,7 @@ pub use hyperverge_control_core::audit::{Changes, Diff, Field};
 use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
+use uuid::Uuid;
 
 /// An action to record in the audit log.
 #[derive(Debug)]
@@ -25,6 +26,20 @@ pub struct AuditEvent<'a> {
     pub id: String,
     pub name: &'a str,
     pub changes: Diff,
+}
+
+/// Returns `true` if a resource other than `id` has had this name.
+pub async fn is_name_reused(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    kind: &str,
+    name: &str,
+    id: Uuid,
+) -> Result<bool, StoreError> {
+    // The condition on the length selects the partial index.
+    const SQL: &str = "SELECT subject_id FROM audit_log WHERE organisation_id = $1 AND kind = $2
+        AND subject = $3 AND subject_id <> $4 AND LENGTH(subject) <= 500 LIMIT 1";
+    Ok(tx.fetch_optional(SQL, params![organisation, kind, name, id.to_string()]).await?.is_some())
 }
 
 /// A stored audit log entry.
@@ -130,6 +145,23 @@ pub async fn list_page(
     let Filter { actor, kind, subject, from, to } = filter.clone();
     let values = params![organisation, before_id, from, to, actor, kind, subject, limit];
     tx.fetch_as(SQL, values, entry_from_row).await
+}
+
+/// Returns the ID of the resource of this `kind` that was last renamed from `name`.
+pub async fn find_renamed(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    kind: &str,
+    name: &str,
+) -> Result<Option<Uuid>, StoreError> {
+    // The second line selects the index `audit_log_renames`.
+    const SQL: &str = r#"SELECT subject_id FROM audit_log WHERE organisation_id = $1 AND kind = $2
+        AND action = 'changed' AND changes LIKE '%"name":["%'
+        AND REPLACE(changes, $3, '') <> changes ORDER BY id DESC LIMIT 1"#;
+    let change = format!(r#""name":[{},"#, serde_json::json!(name));
+    let row = tx.fetch_optional(SQL, params![organisation, kind, change]).await?;
+    let id: Option<String> = row.map(|row| row.get("subject_id")).transpose()?;
+    Ok(id.and_then(|id| id.parse().ok()))
 }
 
 fn entry_from_row(row: &Row) -> Result<Entry, StoreError> {

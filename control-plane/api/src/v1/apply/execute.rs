@@ -9,9 +9,8 @@ use super::request::RawResource;
 use super::response::ResponseBuilder;
 use crate::Problem;
 use crate::limits::APPLY_BATCH_SIZE;
-use crate::resource::Context;
-use crate::v1::monitors::unknown_dependency_error;
-use crate::v1::secrets::propagate_changes;
+use crate::resource::{Context, UNKNOWN_REFERENCE};
+use crate::v1::secrets::{propagate_changes, remaining_use_warnings};
 use hyperverge_control_core::ids::SecretId;
 use hyperverge_protocol::limits::MAX_DEPENDENCIES;
 use hyperverge_protocol::problem::FieldProblem;
@@ -78,7 +77,9 @@ pub(super) async fn apply_all(
     // Propagate secret changes last, so that a secret and its monitors can move to a new host in
     // the same request.
     for (index, id, changes) in updated_secrets {
-        if let Err(problem) = propagate_changes(ctx, SecretId::from_uuid(id), &changes).await {
+        let id = SecretId::from_uuid(id);
+        response.add_warnings(index, remaining_use_warnings(ctx, id, &changes).await?)?;
+        if let Err(problem) = propagate_changes(ctx, id, &changes).await {
             response.add_rejected(index, &resources[index], problem)?;
         }
     }
@@ -92,8 +93,9 @@ fn clarify_parent_errors(
     resources: &[RawResource],
 ) {
     for (index, parent) in resource.depends_on.iter().enumerate().take(MAX_DEPENDENCIES) {
-        let unknown_parent_error = unknown_dependency_error(index);
-        if let Some(error) = errors.iter_mut().find(|error| **error == unknown_parent_error)
+        let field = format!("depends_on[{index}]");
+        if let Some(error) = errors.iter_mut().find(|error| error.field == field)
+            && error.rule.contains(UNKNOWN_REFERENCE)
             && resources.iter().any(|other| other.name == *parent && other.kind == resource.kind)
         {
             error.rule =

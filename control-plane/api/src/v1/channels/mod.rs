@@ -9,6 +9,7 @@ mod secrets;
 mod test;
 mod write;
 
+pub(super) use references::lock_referenced_channels;
 pub(super) use test::test_result;
 
 use crate::page::{ListQuery, Paged};

@@ -18,6 +18,7 @@ use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::routes::{self, ROUTES};
 use hyperverge_control_store::{StoreError, Tx, monitors, objectives, references};
+use hyperverge_protocol::problem::FieldProblem;
 
 const NOTIFY_FIELD: NameListField = (|names| Field::Notify(names), |spec| &mut spec.notify);
 
@@ -43,6 +44,22 @@ impl ChannelReferences {
             objectives: objectives::referencing_channel(tx, organisation, channel).await?,
         })
     }
+}
+
+/// Locks the channels in the list `field` against deletion, and returns an error for each unknown name.
+pub(in crate::v1) async fn lock_referenced_channels(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    field: &str,
+    names: &[String],
+) -> Result<Vec<FieldProblem>, StoreError> {
+    let mut problems = Vec::new();
+    for index in channels::lock_by_names(tx, organisation, names).await? {
+        let field = format!("{field}[{index}]");
+        problems
+            .push(super::KIND.unknown_reference(tx, organisation, &field, &names[index]).await?);
+    }
+    Ok(problems)
 }
 
 /// Returns an error if any resource references the channel, because a dangling reference would

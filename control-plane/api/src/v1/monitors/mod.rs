@@ -53,7 +53,6 @@ use utoipa_axum::routes;
 
 pub(super) use new_monitors::MonitorBatch;
 pub(super) use prune::{PruneOutcome, prune};
-pub(super) use references::unknown_dependency_error;
 pub(super) use referrers::Referrers;
 pub(super) use renamed_entry::{NameListField, rename_in_monitors};
 

@@ -1,8 +1,9 @@
 //! Validates a monitor's references to regions, channels and other monitors.
 
 use crate::Problem;
+use crate::v1::channels::lock_referenced_channels;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_store::{Tx, channels, monitors, references, regions};
+use hyperverge_control_store::{Tx, monitors, references, regions};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::limits;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -24,19 +25,20 @@ pub(super) async fn validate(
     let mut problems = Vec::new();
     if !spec.runs_in_all_regions() {
         for (index, name) in valid_names(&spec.regions, limits::MAX_REGIONS) {
-            let message = match regions::find_by_name(tx, organisation, name).await? {
+            let field = format!("regions[{index}]");
+            problems.push(match regions::find_by_name(tx, organisation, name).await? {
                 Some(region) if region.retired_at.is_none() => continue,
-                Some(_) => "refers to a retired region",
-                None => "refers to a region that does not exist",
-            };
-            problems.push(FieldProblem::new(format!("regions[{index}]"), message));
+                Some(_) => FieldProblem::new(field, "refers to a retired region"),
+                None => {
+                    crate::v1::regions::KIND
+                        .unknown_reference(tx, organisation, &field, name)
+                        .await?
+                }
+            });
         }
     }
 
-    for index in channels::lock_by_names(tx, organisation, &spec.notify).await? {
-        let message = "refers to a channel that does not exist";
-        problems.push(FieldProblem::new(format!("notify[{index}]"), message));
-    }
+    problems.extend(lock_referenced_channels(tx, organisation, "notify", &spec.notify).await?);
 
     let dependencies = || valid_names(&spec.depends_on, limits::MAX_DEPENDENCIES);
     let is_new =
@@ -48,15 +50,12 @@ pub(super) async fn validate(
         let is_old_name =
             stored_spec.is_some_and(|old_spec| old_spec.name == *name && spec.name != *name);
         if is_old_name || monitors::find_by_name(tx, organisation, name).await?.is_none() {
-            problems.push(unknown_dependency_error(index));
+            let field = format!("depends_on[{index}]");
+            problems.push(super::KIND.unknown_reference(tx, organisation, &field, name).await?);
         }
     }
 
     draft.into_result(problems).map_err(Problem::invalid)
-}
-
-pub(in crate::v1) fn unknown_dependency_error(index: usize) -> FieldProblem {
-    FieldProblem::new(format!("depends_on[{index}]"), "refers to a monitor that does not exist")
 }
 
 /// Iterates over the well-formed names and their indices. Malformed names have already been

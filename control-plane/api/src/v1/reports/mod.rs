@@ -35,10 +35,9 @@ async fn report(
     let mut tx = api.shared.store.read().await?;
     let format = query.output_format()?;
     let request = query.to_request(tx.now().await?)?;
-    if !validate_monitor_names(&mut tx, caller.organisation, &request.monitors).await?.is_empty() {
-        let message =
-            "refers to a monitor that does not exist; if it was renamed, use its latest name";
-        return Err(Problem::invalid_field("monitor", message));
+    let problems = validate_monitor_names(&mut tx, caller.organisation, &request.monitors).await?;
+    if let Some(problem) = problems.into_iter().next() {
+        return Err(Problem::invalid_field("monitor", problem.rule));
     }
     drop(tx);
 

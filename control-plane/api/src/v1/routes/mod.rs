@@ -8,6 +8,7 @@ use crate::resource::{
     Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Schemas, SourceFilter, Stored,
     Writable,
 };
+use crate::v1::channels::lock_referenced_channels;
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
@@ -17,7 +18,7 @@ use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
 use hyperverge_control_core::notification::route::{Route, RouteMatcher};
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
-use hyperverge_control_store::{Table, channels, names};
+use hyperverge_control_store::{Table, names};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
@@ -160,11 +161,8 @@ impl TableResource for types::Route {
         let mut reference_errors = Vec::new();
         let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
         for (field, names) in lists {
-            for index in channels::lock_by_names(ctx.tx, ctx.organisation, names).await? {
-                let field = format!("{field}[{index}]");
-                reference_errors
-                    .push(FieldProblem::new(field, "refers to a channel that does not exist"));
-            }
+            reference_errors
+                .extend(lock_referenced_channels(ctx.tx, ctx.organisation, &field, names).await?);
         }
         Ok(merge_problems(row.route.validate(), reference_errors))
     }

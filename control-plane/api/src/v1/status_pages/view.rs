@@ -146,10 +146,8 @@ impl TableResource for types::StatusPage {
         }
         if let Some(host) = &row.page.host
             && row.page.host != stored_page.host
-            && !ctx.api.shared.settings().server.allows_page_host(host)
         {
-            let message = "must be in `[server] page_hosts`; ask the operator to add it";
-            problems = merge_problems(vec![FieldProblem::new("host", message)], problems);
+            problems = merge_problems(validate_new_domain(ctx, host)?, problems);
         }
         if !problems.is_empty() {
             return Ok(problems);
@@ -180,6 +178,23 @@ impl TableResource for types::StatusPage {
     }
 }
 
+/// Checks that the caller may give `host` to a page. A custom domain stops serving the API, and
+/// other teams may rely on that name, so a team editor can only use domains that the operator lists.
+fn validate_new_domain(ctx: &Context<'_>, host: &str) -> Result<Vec<FieldProblem>, Problem> {
+    let settings = ctx.api.shared.settings();
+    if ctx.caller.is_team_editor && settings.server.page_hosts.is_empty() {
+        return Err(Problem::forbidden(
+            "a custom domain affects all teams; ask an editor to set the page's `host`, or the \
+             operator to list the domain in `[server] page_hosts`",
+        ));
+    }
+    if settings.server.allows_page_host(host) {
+        return Ok(Vec::new());
+    }
+    let message = "must be in `[server] page_hosts`; ask the operator to add it";
+    Ok(vec![FieldProblem::new("host", message)])
+}
+
 /// Returns an error for each unknown monitor or region that `page` references. References that are
 /// already in `stored_page` are allowed.
 async fn validate_references(
@@ -202,9 +217,16 @@ async fn validate_references(
     let mut problems = Vec::new();
     for (field, component) in page.components_with_paths() {
         for (index, name) in component.monitors.iter().enumerate() {
-            if !existing_monitors.contains_key(name) && !stored_names.contains(name) {
-                let message = "refers to a monitor that does not exist";
-                problems.push(FieldProblem::new(format!("{field}.monitors[{index}]"), message));
+            if problems.len() < limits::MAX_ERRORS_PER_RESOURCE
+                && !existing_monitors.contains_key(name)
+                && !stored_names.contains(name)
+            {
+                let field = format!("{field}.monitors[{index}]");
+                problems.push(
+                    crate::v1::monitors::KIND
+                        .unknown_reference(ctx.tx, organisation, &field, name)
+                        .await?,
+                );
             }
         }
     }
@@ -216,8 +238,12 @@ async fn validate_references(
             .any(|stored_entry| stored_entry.region == entry.region);
         if !is_stored && regions::find_by_name(ctx.tx, organisation, &entry.region).await?.is_none()
         {
-            let message = "refers to a region that does not exist";
-            problems.push(FieldProblem::new(format!("response_times[{index}].region"), message));
+            let field = format!("response_times[{index}].region");
+            problems.push(
+                crate::v1::regions::KIND
+                    .unknown_reference(ctx.tx, organisation, &field, &entry.region)
+                    .await?,
+            );
         }
     }
     Ok(problems)

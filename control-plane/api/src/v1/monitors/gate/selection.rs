@@ -42,14 +42,11 @@ pub(super) async fn select_monitors(
 
     let mut monitors_by_name = BTreeMap::new();
     for (index, name) in request.monitors.iter().enumerate() {
-        let unknown_monitor = || {
-            Problem::invalid_field(
-                format!("monitors[{index}]"),
-                "refers to a monitor that does not exist",
-            )
+        let Some(monitor) = find_by_name_or_id(tx, organisation, name).await? else {
+            let field = format!("monitors[{index}]");
+            let problem = KIND.unknown_reference(tx, organisation, &field, name).await?;
+            return Err(Problem::invalid(vec![problem]));
         };
-        let monitor =
-            find_by_name_or_id(tx, organisation, name).await?.ok_or_else(unknown_monitor)?;
         monitors_by_name.insert(monitor.spec.name.clone(), monitor);
     }
 
