@@ -17,6 +17,13 @@ pub(crate) fn now() -> Timestamp {
     Timestamp(i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
 }
 
+/// Reads the monotonic clock, for measuring durations.
+#[expect(clippy::disallowed_methods, reason = "the one place")]
+#[cfg(unix)]
+pub(crate) fn monotonic() -> std::time::Instant {
+    std::time::Instant::now()
+}
+
 /// Returns a random number generator seeded by the operating system.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
 pub(crate) fn rng() -> ThreadRng {

@@ -32,7 +32,7 @@ use hyperverge_control_gateway::link::{Gateway, SubmitFn, bind};
 use hyperverge_control_scheduler::{TaskContext, presence, upkeep};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{Store, StoreError, leases, sealing};
+use hyperverge_control_store::{Store, StoreError, leases, organisations, sealing};
 use hyperverge_logging::{error, info, warn};
 use std::sync::Arc;
 use tasks::Tasks;
@@ -58,6 +58,11 @@ pub fn serve(
             return Ok(());
         };
         let store = store.context("database.url")?;
+        if let Some(error) = &config.sources.missing_database_url
+            && !organisations::is_installed(&mut store.read().await?).await?
+        {
+            bail!(error.clone());
+        }
         store.set_credentials_source(database::url_source(config.source.clone()));
 
         let mut app = App::start(config, store, &roles, sighup).await?;
@@ -209,7 +214,8 @@ impl App {
         if let (Some(listener), Some(reloader)) = (self.listener.take(), self.reloader.take()) {
             let tls = watch::Sender::new(reloader.certificate.as_ref().map(Certificate::acceptor));
             let router = routes::router(shared, roles, self.readiness.clone(), websocket_acceptor);
-            let main = Listener { socket: listener, tls: tls.subscribe(), router };
+            let main =
+                Listener { socket: listener, tls: tls.subscribe(), router, plain_router: None };
             let listeners = https::start(shared, roles, main, tasks).await?;
             tasks.spawn("server", server::serve(listeners, tasks.stop.clone()));
             tasks.spawn("reload", reloader.run(shared.clone(), tls, tasks.stop.clone()));

@@ -33,6 +33,7 @@ impl Resource for Monitor {
         filters: FILTERS,
         flags: &[&[NAME], CHECK_FLAGS, MONITOR_FLAGS, &[teams::OWNER.field("labels.team")]],
         positionals: &["name", "url"],
+        positionals_override_set: true,
         has_labels: true,
         update: UpdateMethod::MergePatch,
         ..Definition::DEFAULT

@@ -54,6 +54,9 @@ pub(crate) struct Definition {
     pub(crate) flags: &'static [&'static [Flag]],
     /// Names of the flags that `create` also accepts as positional arguments, in order.
     pub(crate) positionals: &'static [&'static str],
+    /// Whether a positional argument takes precedence over `--set` for the same field. Scripts
+    /// rely on this for monitors, and on the opposite for other resources.
+    pub(crate) positionals_override_set: bool,
     /// Whether the resource can be selected by label and patched in bulk.
     pub(crate) has_labels: bool,
     pub(crate) update: UpdateMethod,
@@ -68,6 +71,7 @@ impl Definition {
         filters: &[],
         flags: &[],
         positionals: &["name"],
+        positionals_override_set: false,
         has_labels: false,
         update: UpdateMethod::Patch,
         deleted_message: "deleted",

@@ -46,6 +46,7 @@ impl CreateArgs {
     fn to_request(&self, definition: &Definition) -> Result<Value> {
         let mut assignments =
             self.fields.assignments(definition.flags_for(Verb::Create), Verb::Create)?;
+        let mut overrides = fields::parse_assignments(&self.set)?;
         let mut unused_flags =
             positional_flags(definition).filter(|flag| self.fields.get(flag).is_none());
         for argument in POSITIONAL_IDS.iter().flat_map(|id| self.fields.values(id)) {
@@ -53,8 +54,18 @@ impl CreateArgs {
                 bail!(UsageError(format!("unexpected argument '{argument}'")));
             };
             assignments.extend(flag.assignments(&[argument], Verb::Create)?);
+
+            let field = flag.field_path();
+            if definition.positionals_override_set && overrides.iter().any(|set| set.field == field)
+            {
+                overrides.retain(|set| set.field != field);
+                print::stderr_line(&format!(
+                    "warning: --set {field} is ignored, because an argument specifies the {field}"
+                ));
+            }
         }
-        fields::apply_assignments(fields::apply(json!({}), assignments), &self.set)
+        assignments.extend(overrides);
+        Ok(fields::apply(json!({}), assignments))
     }
 }
 
@@ -217,8 +228,9 @@ async fn edit_interactively(client: &Client, path: &str, current: &Value) -> Res
     std::fs::write(&file, to_yaml(current)).context("could not write a temporary file")?;
     crate::editor::open(&file)?;
 
-    let text = std::fs::read_to_string(&file).context("could not read the edited file")?;
-    let edited: Value = serde_saphyr::from_str(&text)
+    let text =
+        hyperverge_platform::text::read_file(&file).context("could not read the edited file")?;
+    let edited: Value = serde_saphyr::from_str(&hyperverge_import::normalise_spaces(&text))
         .map_err(|error| hyperverge_import::format_yaml_error(&error))
         .map_err(|message| anyhow!("the edited file is not valid YAML: {message}"))?;
     Ok(client.put(path, &edited).await?)

@@ -6,7 +6,7 @@
 //! require by taking a [`Viewer`], [`TeamEditor`], [`Editor`] or [`Admin`] argument.
 
 use crate::client::ClientNetwork;
-use crate::limits::TOKEN_USAGE_WRITE_TIMEOUT;
+use crate::token_usage::TokenUse;
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
@@ -128,14 +128,8 @@ async fn authenticate_api_token(
         )
     })?;
 
-    // Don't make a read request wait for a busy database writer. A later request will record the
-    // token's use instead.
-    if api_tokens::should_update_last_used(&token, now)
-        && let Ok(Ok(mut tx)) =
-            tokio::time::timeout(TOKEN_USAGE_WRITE_TIMEOUT, api.shared.store.begin()).await
-    {
-        api_tokens::update_last_used(&mut tx, organisation, token.id, now).await?;
-        tx.commit().await?;
+    if api_tokens::should_update_last_used(&token, now) {
+        TokenUse { organisation, token: token.id, at: now }.record(api).await;
     }
     Ok(Caller {
         organisation,

@@ -260,6 +260,6 @@ fn write_response(path: &str, status: StatusCode, json: Vec<u8>) -> Response {
         // A resource without a `revision` field stays at its first revision.
         revision.get_or_insert(1);
     }
-    response.headers_mut().extend(revision.map(|revision| (ETAG, etag(revision))));
+    response.headers_mut().extend(revision.map(|revision| (ETAG, etag(revision.into()))));
     response
 }

@@ -26,7 +26,7 @@
 //!
 //! Before reaching its handler, a request passes through `front` (trailing slashes and
 //! compression), `exchange` (request IDs, errors, headers, logging and `caching`), `cors`,
-//! `admission` (rate and memory limits) and `idempotency`, in that order.
+//! `admission` (rate and memory limits), `idempotency` and `dry_run`, in that order.
 
 mod admission;
 mod base_path;
@@ -38,6 +38,7 @@ mod console;
 mod cors;
 mod credentials;
 mod documentation;
+mod dry_run;
 mod exchange;
 mod from_stored;
 mod front;
@@ -54,6 +55,7 @@ pub mod problem;
 mod resource;
 mod teams;
 mod timeout;
+mod token_usage;
 mod v1;
 mod weight;
 
@@ -101,6 +103,7 @@ pub struct Api {
     region_difference_cache: Arc<v1::DifferenceCache>,
     admission: Arc<admission::Admission>,
     bulk_writes: Arc<BulkWrites>,
+    token_usage: Arc<token_usage::PendingWrites>,
 }
 
 impl Api {
@@ -121,6 +124,7 @@ impl Api {
             region_difference_cache: Arc::default(),
             admission: Arc::default(),
             bulk_writes: Arc::default(),
+            token_usage: Arc::default(),
         }
     }
 
@@ -134,11 +138,13 @@ impl Api {
 /// The caller must apply [`with_outer_middleware`] after adding any further routes. Sign-in throttling requires
 /// `ConnectInfo<SocketAddr>` on each request.
 pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: ConsoleFiles) -> Router {
-    let (routes, _) = v1::routes().split_for_parts();
+    let (routes, document) = v1::routes().split_for_parts();
+    let dry_run_guard =
+        from_fn_with_state(dry_run::BodilessRoutes::new(&document), dry_run::reject_unsupported);
     let web_routes = console::router(console).merge(pages::router()).merge(install::router());
     with_middleware(
         Api { bulk_writes, ..Api::new(shared) },
-        routes.merge(web_routes).merge(ping::router()),
+        routes.merge(web_routes).merge(ping::router()).route_layer(dry_run_guard),
         limits::REQUEST_TIMEOUT,
     )
 }

@@ -152,3 +152,6 @@ pub const MAX_NOTIFIABLE_UPDATE_AGE: Duration = Duration::from_secs(86_400);
 
 /// Maximum number of traceroute requests per organisation per minute.
 pub const MAX_TRACEROUTES_PER_MINUTE: i64 = 20;
+
+/// Maximum size of a body that is sent to an operation that takes none.
+pub const MAX_UNEXPECTED_BODY_BYTES: u32 = 1024 * 1024;

@@ -38,10 +38,12 @@ pub struct PageQuery {
 
 impl PageQuery {
     /// Parses the query for [`Paged::if_requested`]. Released CLIs send the maximum `limit` but never
-    /// follow the cursor of these lists, so only a smaller limit or a cursor turns pagination on.
+    /// follow the cursor of these lists, so only a smaller, valid limit or a cursor turns pagination on.
     pub(crate) fn optional(uri: &Uri) -> Result<Self, Problem> {
         let is_paginated = query_pairs(uri).iter().any(|(name, value)| match name.as_str() {
-            "limit" => value.parse().is_ok_and(|limit: i64| limit < limits::MAX_PAGE_SIZE),
+            "limit" => {
+                value.parse().is_ok_and(|limit: i64| (1..limits::MAX_PAGE_SIZE).contains(&limit))
+            }
             name => name == "cursor" && !value.is_empty(),
         });
         if is_paginated { Ok(Params::from_uri(uri)?.0) } else { Ok(Self::default()) }
@@ -49,11 +51,8 @@ impl PageQuery {
 
     /// Returns the validated page size.
     pub fn limit(&self) -> Result<i64, Problem> {
-        match self.limit {
-            None => Ok(limits::DEFAULT_PAGE_SIZE),
-            Some(limit) if (1..=limits::MAX_PAGE_SIZE).contains(&limit) => Ok(limit),
-            Some(_) => Err(Problem::invalid_field("limit", "must be between 1 and 200")),
-        }
+        let limit = self.limit.unwrap_or(limits::DEFAULT_PAGE_SIZE);
+        Problem::require_range("limit", limit, 1..=limits::MAX_PAGE_SIZE)
     }
 
     /// Returns the number of rows to fetch, which is one more than the page size.

@@ -1,6 +1,9 @@
 //! Optimistic concurrency control with `ETag` and `If-Match`.
 //!
 //! The tag is the row's revision. Without `If-Match`, the last write wins.
+//!
+//! Every resource starts at revision 1, so the tag also contains the resource's ID if another
+//! resource has had the same name.
 
 use super::{Api, Problem};
 use axum::extract::FromRequestParts;
@@ -10,6 +13,28 @@ use http::header::{CONTENT_TYPE, ETAG, IF_MATCH};
 use http::request::Parts;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
+use uuid::Uuid;
+
+/// The version of a resource that an `ETag` identifies.
+#[derive(Clone, Copy)]
+pub(crate) struct Version {
+    pub revision: i64,
+    /// Set if the resource's name has been reused.
+    pub id: Option<Uuid>,
+}
+
+impl From<i64> for Version {
+    fn from(revision: i64) -> Self {
+        Self { revision, id: None }
+    }
+}
+
+impl std::fmt::Display for Version {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}", self.revision)?;
+        self.id.map_or(Ok(()), |id| write!(f, "-{}", id.simple()))
+    }
+}
 
 /// The tags in the `If-Match` header, or `None` if it is absent.
 #[derive(Debug, Clone, utoipa::IntoParams)]
@@ -35,6 +60,21 @@ impl IfMatch {
             return Err(Problem::precondition_failed(detail));
         }
         Err(Problem::stale_revision(revision))
+    }
+
+    /// Like [`Self::require`], but also fails if the tag may come from another resource that had
+    /// the same name.
+    pub(crate) fn require_version(&self, version: Version) -> Result<(), Problem> {
+        self.require(version.revision)?;
+        let (Some(tags), Some(_)) = (&self.0, version.id) else { return Ok(()) };
+        let prefix = version.to_string();
+        if tags.iter().any(|tag| tag == "*" || tag.starts_with(&prefix)) {
+            return Ok(());
+        }
+        Err(Problem::precondition_failed(
+            "another resource has had this name, and If-Match may refer to that resource; reload \
+             this resource and send its whole ETag, or use its ID in the URL",
+        ))
     }
 }
 
@@ -68,25 +108,25 @@ fn parse_revision(tag: &str) -> Option<i64> {
     tag.split('-').next()?.parse().ok()
 }
 
-/// Returns the `ETag` for `revision`.
-pub fn etag(revision: i64) -> HeaderValue {
-    HeaderValue::from_str(&format!("\"{revision}\""))
+/// Returns the `ETag` for `version`.
+pub(crate) fn etag(version: Version) -> HeaderValue {
+    HeaderValue::from_str(&format!("\"{version}\""))
         .unwrap_or_else(|_| HeaderValue::from_static("\"\""))
 }
 
 /// Builds the response to a `GET` request for a resource.
 ///
 /// If the body can change without a new revision, the `ETag` also contains its hash, for the sake
-/// of `If-None-Match`. `If-Match` compares only the revision.
+/// of `If-None-Match`. `If-Match` ignores the hash.
 pub(crate) fn versioned_response(
     body: &impl Serialize,
-    revision: i64,
+    version: impl Into<Version>,
     has_live_state: bool,
 ) -> Result<Response, Problem> {
     let json = serde_json::to_string(body).map_err(Problem::internal)?;
     let suffix =
         if has_live_state { format!("-{:x}", content_revision(&json)) } else { String::new() };
-    let tag = format!("\"{revision}{suffix}\"");
+    let tag = format!("\"{}{suffix}\"", version.into());
     Ok(([(ETAG, tag.as_str()), (CONTENT_TYPE, "application/json")], json).into_response())
 }
 

@@ -10,6 +10,7 @@
 //! | `public-url` | The URL that the owner registered through | After the first registration |
 //! | `agent-token` | The local agent's enrolment token | Until the agent enrols |
 //! | `complete` | Empty | After the token is written, until older keys are restored |
+//! | `agent-failing` | Empty | While `hyperverge one-host` can't keep the agent running |
 //! | `external-database` | Empty | After setup with a database outside `--data` |
 
 use crate::clock;
@@ -26,6 +27,7 @@ const SETUP_CODE_FILE: &str = "code";
 const SETUP_URL_FILE: &str = "address";
 const PUBLIC_URL_FILE: &str = "public-url";
 const AGENT_TOKEN_FILE: &str = "agent-token";
+const AGENT_FAILING_MARKER_FILE: &str = "agent-failing";
 const COMPLETE_MARKER_FILE: &str = "complete";
 const EXTERNAL_DATABASE_MARKER_FILE: &str = "external-database";
 /// The name of the default database in the data directory.
@@ -79,6 +81,11 @@ impl SingleHostSetup {
     /// Returns `true` once the local agent has been issued an enrolment token.
     pub fn is_complete(&self) -> bool {
         self.dir.join(COMPLETE_MARKER_FILE).exists()
+    }
+
+    /// Returns `true` if `hyperverge one-host` reports that the local agent can't start.
+    pub fn is_agent_failing(&self) -> bool {
+        self.dir.join(AGENT_FAILING_MARKER_FILE).exists()
     }
 
     /// Completes setup by invalidating the setup code and writing the local agent's enrolment

@@ -13,8 +13,9 @@ use super::stuck::StuckDetector;
 use crate::limits::{READY_BULK_WRITE_TIMEOUT, READY_PROBE_TIMEOUT};
 use axum::Json;
 use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::roles::Roles;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_services::shared::Shared;
@@ -27,6 +28,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
 const PROBE_CACHE_TTL: Duration = Duration::from_secs(1);
+/// Tells `healthcheck` that the local agent can't start. `/ready` itself still succeeds, because
+/// load balancers must keep routing users and other agents to the control plane.
+pub(super) const AGENT_FAILING_HEADER: &str = "hyperverge-local-agent-failing";
 
 /// Tracks whether this process is ready to serve requests.
 #[derive(Debug)]
@@ -133,7 +137,14 @@ pub(super) async fn ready(State(health): State<HealthState>) -> Response {
     };
     let database = if is_writable { "ok" } else { "takes no write" };
     let body = json!({ "status": status, "database": database, "roles": readiness.roles });
-    (code, Json(body)).into_response()
+
+    let mut response = (code, Json(body)).into_response();
+    if SingleHostSetup::detect(&health.shared.settings())
+        .is_some_and(|host| host.is_agent_failing())
+    {
+        response.headers_mut().insert(AGENT_FAILING_HEADER, HeaderValue::from_static("true"));
+    }
+    response
 }
 
 /// Marks requests from a listener that faces the internet, which must not expose metrics.

@@ -1,5 +1,6 @@
 //! The `healthcheck` command, a readiness probe for containers that have no shell.
 
+use super::health::AGENT_FAILING_HEADER;
 use axum::body::Body;
 use http::{Request, StatusCode};
 use hyper::rt::{Read, Write};
@@ -31,6 +32,8 @@ pub enum ProbeError {
     Http(#[from] hyper::Error),
     #[error("not ready: HTTP {0}")]
     NotReady(StatusCode),
+    #[error("the local agent cannot start; see the log of `hyperverge one-host` for the cause")]
+    AgentFailing,
 }
 
 /// Requests `/ready` from the process that listens on `listen_address`, with or without TLS.
@@ -67,9 +70,13 @@ where
     let driver = tokio::spawn(connection);
     let request = Request::get("/ready").header(http::header::HOST, address.to_string());
     let request = request.body(Body::empty()).expect("constant parts make a request");
-    let status = sender.send_request(request).await?.status();
+    let response = sender.send_request(request).await?;
     driver.abort();
-    Ok(status)
+
+    if response.status().is_success() && response.headers().contains_key(AGENT_FAILING_HEADER) {
+        return Err(ProbeError::AgentFailing);
+    }
+    Ok(response.status())
 }
 
 /// Replaces an unspecified listen address, which can't be connected to, with the loopback address

@@ -8,6 +8,7 @@ import json
 import os
 import pty
 import signal
+import socket
 import subprocess
 from http.client import HTTPConnection
 from pathlib import Path
@@ -88,6 +89,30 @@ class OneHost(FleetCase):
             for pid in children
             if b"hyperverge-agent" in Path(f"/proc/{pid}/cmdline").read_bytes()
         )
+
+    def wait_for_health(self, is_healthy: bool) -> None:
+        def has_expected_health() -> bool:
+            result = self.control_plane.call("healthcheck")
+            return result.returncode == 0 if is_healthy else "agent cannot start" in result.stderr
+
+        wait_for(f"healthy to be {is_healthy}", has_expected_health)
+        self.assertTrue(self.api.responds_ok("/ready"))
+
+    def test_healthcheck_fails_while_the_agent_cannot_start(self) -> None:
+        self.start_one_host(agent_settings="egres.allow = []")
+        self.wait_for_health(False)
+
+        with socket.create_server(("127.0.0.1", 0)) as occupied:
+            (self.directory / "agent.toml").write_text(
+                f'server.listen = "127.0.0.1:{occupied.getsockname()[1]}"\ndomains.registries = ""'
+            )
+            self.wait_for_health(True)
+            self.assertEqual(self.register(setup_code=self.read_setup_code()), 201)
+            self.wait_for_health(False)
+        self.wait_for_health(True)
+
+        (self.directory / "data/agent/enrollment.json").unlink()
+        self.wait_for_health(False)
 
     def test_configured_database_and_state_directory_are_used(self):
         process = self.start_one_host(

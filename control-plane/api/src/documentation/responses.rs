@@ -33,7 +33,6 @@ struct OperationShape {
     has_path_id: bool,
     has_query: bool,
     has_precondition: bool,
-    has_idempotency_key: bool,
 }
 
 #[rustfmt::skip]
@@ -58,7 +57,7 @@ const SHARED_PROBLEMS: [SharedProblem; 13] = [
     problem("415", "UnsupportedMediaType", "The Content-Type is not JSON.",
         |shape| shape.has_body),
     problem("422", "Invalid", "Validation failed. `errors` lists the invalid fields and parameters.",
-        |shape| shape.has_body || shape.has_query || shape.has_idempotency_key),
+        |shape| shape.is_write || shape.has_query),
     problem("429", "TooManyRequests", "Rate limit exceeded. Try again after `Retry-After` seconds.",
         |_| true),
     problem("500", "Internal", "Internal server error. Search the server log for the request ID in `instance`.",
@@ -141,7 +140,6 @@ impl OperationShape {
             has_path_id: path.contains('{'),
             has_query: parameters.iter().any(|(location, _)| **location == ParameterIn::Query),
             has_precondition: has_header("If-Match"),
-            has_idempotency_key: has_header("Idempotency-Key"),
         }
     }
 }

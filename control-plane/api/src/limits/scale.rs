@@ -22,3 +22,7 @@ pub const DASHBOARD_QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum time that a request waits for the database writer in order to record its API token's
 /// last use.
 pub const TOKEN_USAGE_WRITE_TIMEOUT: Duration = Duration::from_millis(250);
+/// Maximum number of attempts to record an API token's last use in the background.
+pub const TOKEN_USAGE_WRITE_ATTEMPTS: u32 = 60;
+/// Delay between those attempts.
+pub const TOKEN_USAGE_RETRY_DELAY: Duration = Duration::from_secs(5);

@@ -2,18 +2,19 @@
 
 use super::request::ParsedBody;
 use super::{
-    Access, Context, Input, IssuedSecret, ListFilter, Listed, Loadable, Loaded, ResourceRequest,
-    Writable, apply_patch, changes,
+    Access, Context, Identity, Input, IssuedSecret, Kind, ListFilter, Listed, Loadable, Loaded,
+    ResourceRequest, Writable, apply_patch, changes,
 };
 use crate::input::{JsonBody, Params};
 use crate::page::{ListQuery, Page, Paged};
-use crate::precondition::versioned_response;
+use crate::precondition::{Version, etag, versioned_response};
 use crate::teams::{self, Owned};
-use crate::{Problem, id};
+use crate::{Problem, id, v1};
 use axum::extract::{FromRequest, Request};
 use axum::response::{IntoResponse, Response};
+use http::header::ETAG;
 use http::{Method, StatusCode};
-use hyperverge_control_store::sources;
+use hyperverge_control_store::{audit, sources};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -81,7 +82,8 @@ pub(super) async fn get<R: Loadable>(
     let mut tx = request.api.shared.store.read().await?;
     let mut ctx = Context::new(&request.api, &mut tx, request.caller).await?;
     let view = changes::require::<R>(&mut ctx, request.id, Access::Read).await?.view;
-    versioned_response(&view, view.identity().revision, view.has_live_state())
+    let version = load_version(&mut ctx, R::KIND, view.identity()).await?;
+    versioned_response(&view, version, view.has_live_state())
 }
 
 /// Creates a resource if the path is the collection, and otherwise replaces or patches one.
@@ -129,9 +131,11 @@ pub(super) async fn write<R: Writable>(
     let mut warnings = R::finish(&mut ctx, &mut saved).await?;
     warnings.extend(id::unusable_name_warning(R::KIND, saved.view.identity()));
 
+    let version = load_version(&mut ctx, R::KIND, saved.view.identity()).await?;
     let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
     let body = WriteResponse { resource: saved.view, issued: saved.issued, warnings };
-    let response = request.post.commit(api, tx, status, &body).await?;
+    let mut response = request.post.commit(api, tx, status, &body).await?;
+    response.headers_mut().insert(ETAG, etag(version));
     if saved.is_changed {
         (R::KIND.after_commit)(api);
     }
@@ -158,6 +162,24 @@ async fn lock<R: Loadable>(
     new_name: Option<&str>,
 ) -> Result<Loaded<R>, Problem> {
     let current = changes::require::<R>(ctx, request.id, Access::Write { new_name }).await?;
-    request.if_match.require(current.view.identity().revision)?;
+    let identity = current.view.identity();
+    if request.uri.path().split('/').any(|segment| segment.parse() == Ok(identity.id)) {
+        request.if_match.require(identity.revision)?;
+    } else {
+        request.if_match.require_version(load_version(ctx, R::KIND, identity).await?)?;
+    }
     Ok(current)
+}
+
+async fn load_version(
+    ctx: &mut Context<'_>,
+    kind: &Kind,
+    Identity { id, name, revision }: Identity<'_>,
+) -> Result<Version, Problem> {
+    // A replacement window has a new ID, but continues the revisions of its predecessor.
+    let may_be_replacement = kind.path == v1::maintenance_windows::KIND.path && revision > 1;
+    let is_reused = kind.names.is_some()
+        && !may_be_replacement
+        && audit::is_name_reused(ctx.tx, ctx.organisation, kind.audit_kind, name, id).await?;
+    Ok(Version { revision, id: is_reused.then_some(id) })
 }

@@ -29,7 +29,12 @@ impl SettingsArgs {
                 pair.split_once('=').context("--set must be in the format SECTION.KEY=VALUE")?;
             flags.push(Override::new(key.trim(), text, "--set"));
         }
-        let environment = hyperverge_platform::environment::variables();
+        let mut environment = hyperverge_platform::environment::variables();
+        // Unlike other empty placeholders, this one can mean that a deployment has lost its secret.
+        if std::env::var("DATABASE_URL").is_ok_and(|url| url.trim().is_empty()) {
+            environment.push(("DATABASE_URL".to_owned(), String::new()));
+        }
+
         let data_dir = self.data.as_ref().map(std::path::absolute).transpose().context("--data")?;
         Ok(ConfigLoader { file: self.config.clone(), data_dir, environment, flags })
     }

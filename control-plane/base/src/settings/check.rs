@@ -6,9 +6,12 @@
 use super::postgres_urls;
 use super::{SettingSources, Settings, parse_origin};
 use crate::limits::{MAX_CORS_ORIGINS, MAX_PAGE_HOSTS, MAX_TRUSTED_PROXIES};
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::{Cidr, parse_endpoint, parse_url};
+use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::settings::split_host_port;
 use sqlx::sqlite::SqliteConnectOptions;
+use std::fmt::Display;
 use std::net::SocketAddr;
 use url::Url;
 
@@ -56,9 +59,16 @@ impl Validator<'_> {
         }
     }
 
-    pub(super) fn require_range(&mut self, value: u32, min: u32, max: u32, key: &'static str) {
-        let message = format!("must be between {min} and {max}, not {value}");
-        self.require((min..=max).contains(&value), key, message);
+    pub(super) fn require_range<T: PartialOrd + Display>(
+        &mut self,
+        value: T,
+        min: T,
+        max: T,
+        key: &'static str,
+    ) {
+        if let Some(problem) = FieldProblem::out_of_range(key, value, min..=max) {
+            self.require(false, key, problem.rule);
+        }
     }
 }
 
@@ -165,7 +175,9 @@ fn validate_database_and_keys(settings: &Settings, validator: &mut Validator<'_>
         ["sqlite:", "postgres:", "postgresql:"].iter().any(|scheme| url.starts_with(scheme));
     validator.require(has_known_scheme, "database.url", "must start with sqlite:// or postgres://");
     validator.require(
-        !url.contains(":memory:"),
+        !url.contains(":memory:")
+            && !url.contains("mode=memory")
+            && settings.sqlite_file().is_none_or(|file| file.file_name().is_some()),
         "database.url",
         "must point to a file; in-memory databases are not supported",
     );
@@ -214,14 +226,14 @@ fn validate_log_and_limits(settings: &Settings, validator: &mut Validator<'_>) {
 
     validator.require_range(settings.retention.results_days, 1, 3_650, "retention.results_days");
     validator.require_range(settings.retention.uptime_days, 1, 3_650, "retention.uptime_days");
-    let group_wait_ms = settings.correlator.group_wait.as_millis();
-    validator.require(group_wait_ms <= 600_000, "correlator.group_wait", "must be at most 10m");
-    let grace_ms = settings.liveness.grace.as_millis();
-    validator.require(
-        (1_000..=3_600_000).contains(&grace_ms),
-        "liveness.grace",
-        "must be between 1s and 1h",
+    let secs = Span::from_secs;
+    validator.require_range(
+        settings.correlator.group_wait,
+        secs(0),
+        secs(600),
+        "correlator.group_wait",
     );
+    validator.require_range(settings.liveness.grace, secs(1), secs(3_600), "liveness.grace");
 
     let limits = &settings.limits;
     validator.require_range(limits.sessions, 1, 100_000, "limits.sessions");

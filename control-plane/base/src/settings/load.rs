@@ -73,6 +73,9 @@ pub struct SettingSources {
     locations: BTreeMap<String, String>,
     /// Explains each configured setting that has no effect.
     pub warnings: Vec<String>,
+    /// Set if the default database replaces a URL that failed to arrive. Startup fails with this
+    /// error unless that database already contains an installation.
+    pub missing_database_url: Option<InvalidSetting>,
 }
 
 impl SettingSources {
@@ -218,7 +221,13 @@ impl ConfigLoader {
     ) -> Option<LoadError> {
         trim_whitespace(settings);
         settings.acme.normalise();
-        let error = self.data_dir.as_ref().and_then(|dir| data_dir::apply(dir, settings, sources));
+        let has_database_url = sources.is_set("database.url");
+        let mut error =
+            self.data_dir.as_ref().and_then(|dir| data_dir::apply(dir, settings, sources));
+        if error.is_none() && !has_database_url {
+            error = self.check_default_database(settings, sources);
+        }
+
         postgres_urls::merge_password_and_ca(settings);
         settings.certificates.is_explicitly_set = sources.is_set("certificates.warn");
         if let Some(setup) = SingleHostSetup::detect(settings) {
@@ -234,6 +243,41 @@ impl ConfigLoader {
         }
         settings.adopt_acme_url();
         error.map(LoadError::from)
+    }
+
+    /// Returns an error if the default database would be created although a variable was meant to
+    /// specify another. The new installation would monitor nothing, and any visitor could claim it.
+    fn check_default_database(
+        &self,
+        settings: &Settings,
+        sources: &mut SettingSources,
+    ) -> Option<InvalidSetting> {
+        let cause = if self.variable("DATABASE_URL").is_some() {
+            "DATABASE_URL is empty"
+        } else {
+            self.variable("DATABASE_URL_FILE")?;
+            "DATABASE_URL_FILE is ignored (use HYPERVERGE_DATABASE__URL_FILE)"
+        };
+        let file = settings.sqlite_file()?;
+        let error = InvalidSetting {
+            location: "environment".to_owned(),
+            key: "database.url",
+            rule: format!(
+                "is missing, because {cause}; specify your database's URL, or remove the variable \
+                 to create a new installation in {}",
+                file.display()
+            ),
+        };
+        if !file.exists() {
+            return Some(error);
+        }
+
+        sources.warnings.push(format!(
+            "{cause}, so the SQLite database {} is used; if that is intended, remove the variable",
+            file.display()
+        ));
+        sources.missing_database_url = Some(error);
+        None
     }
 
     /// Warns if the packaged file contains settings but no file is read, as happens when a
@@ -291,7 +335,7 @@ fn environment_overrides(
     errors: &mut Vec<LoadError>,
 ) -> Vec<Override> {
     let mut overrides = Vec::new();
-    for (name, text) in environment {
+    for (name, text) in environment.iter().filter(|(_, text)| !text.is_empty()) {
         if let Some((_, key)) = ALIASES.iter().find(|(alias, _)| alias == name) {
             overrides.push(Override::new(key, text.clone(), name));
         }
@@ -331,7 +375,7 @@ fn read_file(path: &Path) -> Result<String, LoadError> {
     if std::fs::metadata(path).map_err(read_error)?.len() > MAX_FILE_BYTES {
         return Err(LoadError::TooLarge(path.to_owned()));
     }
-    std::fs::read_to_string(path).map_err(read_error)
+    hyperverge_platform::text::read_file(path).map_err(read_error)
 }
 
 #[cfg(test)]
@@ -406,7 +450,11 @@ mod tests {
     #[test]
     fn variables_without_effect_give_a_warning() {
         for name in ["HYPERVERGE_CA_FILE", "DATABASE_URL_FILE", "JWT_SECRET_FILE", "PORT"] {
-            let environment = env(&[(name, "8080"), ("HYPERVERGE_SERVER__LISTEN", "127.0.0.1:1")]);
+            let environment = env(&[
+                (name, "8080"),
+                ("HYPERVERGE_SERVER__LISTEN", "127.0.0.1:1"),
+                ("DATABASE_URL", "sqlite:///a/b.db"),
+            ]);
             let (settings, sources) = load(None, &environment, &[]).unwrap();
             assert_eq!(settings.server.listen, "127.0.0.1:1");
             assert!(sources.warnings.concat().contains(&format!("{name} is ignored")), "{name}");

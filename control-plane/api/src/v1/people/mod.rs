@@ -127,9 +127,10 @@ async fn load_other_managed_user(
 }
 
 /// Returns the revision in a user's `ETag`, which covers the fields that an admin can change.
+/// The ID distinguishes the user from a removed user with the same email address.
 async fn load_revision(tx: &mut Tx, user: &User) -> Result<i64, Problem> {
     let teams = teams::for_user(tx, user.organisation, user.id).await?.assigned;
-    Ok(content_revision(&format!("{}{}", user.role.as_str(), teams.join(","))))
+    Ok(content_revision(&format!("{}{}{}", user.id, user.role.as_str(), teams.join(","))))
 }
 
 async fn ensure_not_last_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {

@@ -3,7 +3,7 @@
 use super::{ensure_not_last_owner, load_managed_user};
 use crate::caller::Admin;
 use crate::input::Id;
-use crate::precondition::{IfMatch, content_revision};
+use crate::precondition::IfMatch;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
@@ -22,7 +22,7 @@ pub(super) async fn remove(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let (_, user) = load_managed_user(&mut tx, &caller, id).await?;
-    if_match.require(content_revision(user.role.as_str()))?;
+    if_match.require(super::load_revision(&mut tx, &user).await?)?;
     ensure_not_last_owner(&mut tx, &user).await?;
     audit::record_action(&mut tx, &caller, "removed", ("person", id, &user.email)).await?;
     access::remove(&mut tx, &user).await?;

@@ -64,7 +64,10 @@ pub(super) async fn list_is_paginated(client: &Client, resource: &Resource) {
     }
     assert_eq!(next_cursor, Value::Null, "the last page of {collection}");
 
-    for query in ["limit=0", "cursor=invalid", "limit=1&unknown=1"] {
+    // Version 0.4.0 ignored `limit` for these two lists.
+    let status = if matches!(resource.path, "/people" | "/api-tokens") { 200 } else { 422 };
+    client.get(&format!("{collection}?limit=0")).expect(status).await;
+    for query in ["cursor=invalid", "limit=1&unknown=1"] {
         client.get(&format!("{collection}?{query}")).expect(422).await;
     }
 }

@@ -44,7 +44,9 @@ async fn api_tokens_are_not_paginated_by_default() {
         for _ in 0..201 {
             client.create("/api-tokens", &json!({ "name": unique_name(), "role": "viewer" })).await;
         }
-        for (query, count) in [("", 201), ("?limit=200", 201), ("?limit=199", 199)] {
+        for (query, count) in
+            [("", 201), ("?limit=0", 201), ("?limit=200", 201), ("?limit=199", 199)]
+        {
             assert_eq!(client.list(&format!("/api-tokens{query}"), "id").await.len(), count);
         }
     })

@@ -1,0 +1,101 @@
+//! Rejects a write that asks for a dry run in a place where its handler wouldn't notice.
+//!
+//! Operations with a request body either support `dry_run` there, or reject it as an unknown field.
+//! Other unknown parameters are ignored, because released clients may send them.
+
+use crate::admission::RequestMemory;
+use crate::input::query_pairs;
+use crate::limits::MAX_UNEXPECTED_BODY_BYTES;
+use crate::{Problem, body};
+use axum::body::HttpBody;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::Next;
+use axum::response::Response;
+use http::Method;
+use http::header::CONTENT_ENCODING;
+use serde_json::value::RawValue;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use url::form_urlencoded;
+use utoipa::openapi::OpenApi;
+
+/// The usual names of the option, in lower case and without punctuation.
+const OPTION_NAMES: [&str; 3] = ["dryrun", "xdryrun", "validateonly"];
+const FALSE_VALUES: [&str; 6] = ["false", "0", "no", "off", "none", "null"];
+
+/// The routes whose `POST` operation takes no request body, without the `/api/v1` prefix.
+#[derive(Clone)]
+pub(crate) struct BodilessRoutes(Arc<BTreeSet<String>>);
+
+impl BodilessRoutes {
+    pub(crate) fn new(document: &OpenApi) -> Self {
+        let routes = document
+            .paths
+            .paths
+            .iter()
+            .filter(|(_, item)| item.post.as_ref().is_some_and(|post| post.request_body.is_none()))
+            .map(|(route, _)| route.trim_start_matches("/api/v1").to_owned());
+        Self(Arc::new(routes.collect()))
+    }
+}
+
+pub(crate) async fn reject_unsupported(
+    State(BodilessRoutes(bodiless_routes)): State<BodilessRoutes>,
+    route: MatchedPath,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let route = route.as_str().trim_start_matches("/api/v1");
+    // A ping is a write even if it uses GET.
+    if request.method().is_safe() && !route.starts_with("/ping/") {
+        return Ok(next.run(request).await);
+    }
+
+    for (name, value) in query_pairs(request.uri()) {
+        check_option(&name, &value)?;
+    }
+    for (name, value) in request.headers() {
+        check_option(name.as_str(), value.to_str().unwrap_or_default())?;
+    }
+
+    let ignores_body = request.method() == Method::DELETE || bodiless_routes.contains(route);
+    if !ignores_body || request.body().is_end_stream() {
+        return Ok(next.run(request).await);
+    }
+
+    let memory = request.extensions().get::<RequestMemory>().cloned();
+    let reserve = |bytes| memory.as_ref().map_or(Ok(()), |memory| memory.reserve(bytes));
+    let (mut parts, body) = request.into_parts();
+    let request = Request::from_parts(parts.clone(), body);
+    let body = body::read(request, MAX_UNEXPECTED_BODY_BYTES, reserve).await?;
+    check_body(&body)?;
+    parts.headers.remove(CONTENT_ENCODING);
+    Ok(next.run(Request::from_parts(parts, body.into())).await)
+}
+
+/// Checks a JSON object or a form. The content type is no guide, because `curl --data` labels
+/// both as a form.
+fn check_body(body: &[u8]) -> Result<(), Problem> {
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    match serde_json::from_slice::<BTreeMap<String, &RawValue>>(body) {
+        Ok(fields) => fields
+            .iter()
+            .try_for_each(|(name, value)| check_option(name, value.get().trim_matches('"'))),
+        Err(_) => {
+            form_urlencoded::parse(body).try_for_each(|(name, value)| check_option(&name, &value))
+        }
+    }
+}
+
+fn check_option(name: &str, value: &str) -> Result<(), Problem> {
+    let letters =
+        name.bytes().filter(u8::is_ascii_alphabetic).map(|byte| byte.to_ascii_lowercase());
+    let is_dry_run = OPTION_NAMES.iter().any(|option| letters.clone().eq(option.bytes()))
+        && !FALSE_VALUES.iter().any(|text| text.eq_ignore_ascii_case(value.trim()));
+    if is_dry_run {
+        let rule = "is not supported here, so nothing was changed; to preview a change, set \
+                    `dry_run` in the body of `POST /apply` or `PATCH /monitors`";
+        return Err(Problem::invalid_field(name, rule));
+    }
+    Ok(())
+}

@@ -1,0 +1,144 @@
+"""Tests that a lost setting, a dry run or an outdated ETag never causes an unintended change."""
+
+import json
+import re
+import sqlite3
+from collections.abc import Mapping
+from contextlib import closing
+from http.client import HTTPConnection
+from typing import NamedTuple
+
+from harness.api import Api
+from harness.clock import wait_for
+
+from .case import TIMEOUT, FleetCase
+from .shell import ShellCase
+
+MONITOR = {"target": "https://shop.test/"}
+CHANNEL = {"kind": "webhook", "config": {"url": "http://127.0.0.1:1/"}}
+NAMED_RESOURCES: dict[str, Mapping[str, object]] = {
+    "monitors": MONITOR,
+    "channels": CHANNEL,
+    "routes": {"channels": ["ops"]},
+    "objectives": {"monitors": ["shop"], "target": 99},
+    "secrets": {"hosts": ["shop.test"], "value": "sample value"},
+    "status-pages": {"title": "Acme", "parts": [{"name": "Shop"}]},
+    "maintenance-windows": {
+        "matchers": {"monitors": ["shop"]},
+        "starts_at": "2998-12-01T00:00:00Z",
+        "ends_at": "2998-12-01T02:00:00Z",
+    },
+}
+
+
+class Response(NamedTuple):
+    status: int
+    etag: str
+    text: str
+
+
+class MissingDatabaseUrl(FleetCase):
+    def test_only_an_existing_installation_starts_without_its_url(self) -> None:
+        server = self.control_plane
+        del server.settings["database.url"]
+        server.configure({})
+        data = ("--data", str(self.directory))
+        for variable in ("DATABASE_URL=", "DATABASE_URL= ", "DATABASE_URL_FILE=url"):
+            server.prefix = ["env", variable]
+            for command in ("check-config", "serve"):
+                self.assertIn("database.url is missing", server.run(command, *data, code=1))
+
+        server.prefix = ["env", "DATABASE_URL=sqlite://"]
+        self.assertIn("must point to a file", server.run("serve", *data, code=1))
+
+        database = self.directory / "control-plane.db"
+        self.assertFalse(database.exists())
+        database.touch()
+        server.prefix = ["env", "DATABASE_URL="]
+        self.assertIn("database.url is missing", server.run("serve", *data, code=1))
+
+        server.prefix = []
+        server.start_and_wait(*data)
+        self.api.register()
+        server.shut_down()
+
+        server.prefix = ["env", "DATABASE_URL="]
+        server.start_and_wait(*data)
+        self.api.log_in()
+        server.shut_down()
+        self.assertIn("DATABASE_URL is empty, so the SQLite database", server.log.read_text())
+
+
+class Writes(ShellCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.start_with_cli()
+        self.api.create("monitors", {"name": "shop", **MONITOR})
+
+    def send(self, request: str, body: str = "", **headers: str) -> Response:
+        method, path = request.split()
+        headers = {name.replace("_", "-"): value for name, value in headers.items()}
+        headers |= {"authorization": f"Bearer {self.api.token}", "content-type": "application/json"}
+        with closing(HTTPConnection(self.installation.address, timeout=TIMEOUT)) as connection:
+            connection.request(method, path, body, headers)
+            response = connection.getresponse()
+            return Response(
+                response.status, response.getheader("etag", ""), response.read().decode()
+            )
+
+    def test_unsupported_dry_run_is_rejected(self) -> None:
+        for route, operations in self.api.call("GET", "openapi.json")["paths"].items():
+            for method in operations.keys() - {"get"}:
+                request = f"{method.upper()} {re.sub('{.*?}', 'shop', route)}"
+                self.assertIn(
+                    "nothing was changed", self.send(f"{request}?dry_run=true").text, request
+                )
+                if "requestBody" not in operations[method]:
+                    self.assertIn(
+                        "nothing was changed", self.send(request, '{"dry_run": true}').text, request
+                    )
+
+        delete = "DELETE /monitors/shop"
+        for query in ("dry_run", "dryRun=All", "DRY-RUN=1", "dry_run=false&dry_run=true"):
+            self.assertEqual(self.send(f"{delete}?{query}").status, 422, query)
+        self.assertEqual(self.send(delete, "dry_run=true").status, 422)
+        self.assertEqual(self.send(delete, x_dry_run="true").status, 422)
+        self.assertEqual(self.send("PATCH /monitors/shop", '{"dry_run": true}').status, 422)
+        self.assertEqual(self.send("GET /ping/key?dry_run=true").status, 422)
+        self.assertEqual(self.send(f"{delete}?dry_run=false&reason=old", "{}").status, 204)
+
+    def test_etag_does_not_match_another_resource_with_the_same_name(self) -> None:
+        self.api.create("channels", {"name": "ops", **CHANNEL})
+        for collection, fields in NAMED_RESOURCES.items():
+            path = f"/api/v1/{collection}"
+            old_tags: list[str] = []
+            for method, body in (("PATCH", '{"name": "old"}'), ("DELETE", ""), ("DELETE", "")):
+                created = self.send(f"POST {path}", json.dumps({"name": "web", **fields}))
+                self.assertEqual(created.status, 201, created.text)
+                request = f"{method} {path}/web"
+                for tag in old_tags:
+                    self.assertEqual(self.send(request, body, if_match=tag).status, 412, request)
+                    self.assertEqual(self.send(f"GET {path}/web", if_none_match=tag).status, 200)
+
+                by_id = f"PATCH {path}/{json.loads(created.text)['id']}"
+                self.assertEqual(self.send(by_id, "{}", if_match='"1"').status, 200)
+                tag = self.send(f"GET {path}/web").etag
+                self.assertEqual(self.send(f"PATCH {path}/web", "{}", if_match=tag).status, 200)
+                self.assertLess(self.send(request, body, if_match=created.etag).status, 300)
+                old_tags += [created.etag, tag]
+
+    def test_token_use_is_recorded_after_the_database_was_busy(self) -> None:
+        script = Api(self.installation.address)
+        script.token = self.environment["HYPERVERGE_TOKEN"].strip()
+        file = str(self.control_plane.settings["database.url"]).removeprefix("sqlite://")
+        with closing(sqlite3.connect(file, timeout=TIMEOUT)) as database:
+            database.execute("BEGIN IMMEDIATE")
+            script.call("GET", "monitors")
+        wait_for("the token's use", lambda: bool(self.api.items("api-tokens")[0]["used_at"]))
+
+    def test_arguments_and_limits_work_as_in_version_0_4(self) -> None:
+        command = "hyperverge monitors create a https://a.test/ --set name=b --set target=b.test"
+        self.assertIn("--set name is ignored", self.shell(command).stderr)
+        self.assertEqual(self.api.call("GET", "monitors/a")["target"], "https://a.test/")
+        for path in ("people?limit=0", "people?limit=-1", "api-tokens?limit=0"):
+            self.assertEqual(len(self.api.call("GET", path)["items"]), 1)
