@@ -8,6 +8,7 @@ use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::settings::SettingsArgs;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_services::secrets::load_settings;
+use hyperverge_control_store::backups::BackupFile;
 use std::io::{IsTerminal, Write};
 use std::path::PathBuf;
 
@@ -76,7 +77,9 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
         super::create(&settings, &args.file, args.overwrite, &passphrase).await?
     };
 
-    if let Err(error) = record_manual_backup(settings.database.url.expose()).await {
+    let file =
+        (!args.writes_to_stdout()).then(|| BackupFile::new(&args.file, created_backup.size_bytes));
+    if let Err(error) = record_manual_backup(settings.database.url.expose(), file).await {
         let warning = "warning: the backup is complete, but the readiness list won't show it";
         writeln!(std::io::stderr(), "{warning}: {}", error_chain(&error))?;
     }

@@ -45,20 +45,12 @@ pub async fn create(
     let dump_command = match files::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
             snapshot_database(&database, &pending_backup.temp_path).await?;
-            ensure_keys_match(
-                &keys,
-                &fingerprints::load_from_sqlite(&pending_backup.temp_path).await?,
-            )?;
             None
         }
-        None => {
-            ensure_keys_match(
-                &keys,
-                &fingerprints::load_from_postgres(settings.database.url.expose()).await?,
-            )?;
-            Some(postgres::dump_command(settings.database.url.expose(), file))
-        }
+        None => Some(postgres::dump_command(settings.database.url.expose(), file)),
     };
+    // Checking after the snapshot also detects a key that was rotated in the meantime.
+    ensure_keys_match(&keys, &fingerprints::load(settings.database.url.expose()).await?)?;
 
     let encoded_keys = keys.encode().ok_or(BackupError::KeyMismatch("assignment"))?;
     let manifest = BackupManifest {
@@ -152,7 +144,9 @@ async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), Ba
         path: destination.to_owned(),
         reason: "the file name must be valid UTF-8".into(),
     })?;
-    let vacuum_result = sqlx::query("VACUUM INTO $1").bind(target).execute(&mut connection).await;
+    let escaped_target: String = target.bytes().map(|byte| format!("%{byte:02x}")).collect();
+    let uri = format!("file:{escaped_target}?vfs={}", manifest::LOCKLESS_VFS);
+    let vacuum_result = sqlx::query("VACUUM INTO $1").bind(uri).execute(&mut connection).await;
     vacuum_result.map_err(database_error(format!("failed to write {target}")))?;
     connection.close().await.map_err(database_error(name()))
 }

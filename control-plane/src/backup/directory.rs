@@ -7,11 +7,11 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::hosting::database_reserve_bytes;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::backups::BackupStatus;
+use hyperverge_control_store::backups::{BackupFile, BackupStatus};
 use hyperverge_logging::info;
 use hyperverge_protocol::date;
-use rustix::fs::statvfs;
 use std::fs;
+use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -20,17 +20,19 @@ const INCOMPLETE_SUFFIXES: [&str; 3] = [".incomplete", ".incomplete-journal", LO
 /// The latest backup in the directory.
 pub(super) struct LatestBackup {
     pub(super) started_at: Timestamp,
-    pub(super) is_new: bool,
+    /// `None` if no new backup was needed.
+    pub(super) new_file: Option<BackupFile>,
 }
 
 /// Creates a backup, unless the directory has one from the current interval. That backup doesn't
-/// count after a later failure or key rotation, or if `status` doesn't know of it, as happens after
-/// a restore.
+/// count after a later failure or key rotation, or if it isn't `known_file`, as happens after a
+/// restore or if it is damaged.
 ///
 /// An old backup is deleted only after its replacement has been verified.
 pub(super) async fn back_up_if_due(
     settings: &Settings,
     status: BackupStatus,
+    known_file: Option<BackupFile>,
 ) -> Result<LatestBackup, BackupError> {
     let dir = settings.backup_dir();
     let now = clock::wall();
@@ -39,12 +41,12 @@ pub(super) async fn back_up_if_due(
 
     let latest = prune(&dir, settings.backup.keep, now)?;
     if let Some(started_at) = latest
-        && latest <= status.completed_at
+        && known_file.is_some_and(|known| known.is_at(&dir.join(file_name(started_at))))
         && !status.is_failing()
         && !status.is_outdated()
         && settings.backup.schedule().due_in(latest, now).is_positive()
     {
-        return Ok(LatestBackup { started_at, is_new: false });
+        return Ok(LatestBackup { started_at, new_file: None });
     }
 
     if let Some(database) = files::sqlite_file(settings.database.url.expose()) {
@@ -55,6 +57,7 @@ pub(super) async fn back_up_if_due(
         create(settings, &file, true, &passphrase).await?;
     prune(&dir, settings.backup.keep, now)?;
 
+    let new_file = Some(BackupFile::new(&file, size_bytes));
     let file = file.display().to_string();
     match dump_command {
         None => info!(file, size_bytes, "backed up the database and keys"),
@@ -63,7 +66,7 @@ pub(super) async fn back_up_if_due(
             "backed up the keys only; back up PostgreSQL with its own tools, such as pg_dump"
         ),
     }
-    Ok(LatestBackup { started_at: now, is_new: true })
+    Ok(LatestBackup { started_at: now, new_file })
 }
 
 /// Fails if `dir` is on the database's disk, and a backup would leave the database too little space.
@@ -71,11 +74,11 @@ pub(super) async fn ensure_database_reserve(
     database: &Path,
     dir: &Path,
 ) -> Result<(), BackupError> {
-    let disk = |path: &Path| statvfs(path).map_err(|error| io_error(path)(error.into()));
     let device = |path: &Path| fs::metadata(path).map(|file| file.dev()).map_err(io_error(path));
-    let backup_disk = disk(dir)?;
+    let Some(backup_disk) = files::disk_usage(dir) else { return Ok(()) };
+    let database_blocks = files::disk_usage(database).map(|disk| disk.f_blocks);
     // Subvolumes and overlays have their own device numbers, but report their disk's size.
-    if device(dir)? != device(database)? && backup_disk.f_blocks != disk(database)?.f_blocks {
+    if device(dir)? != device(database)? && Some(backup_disk.f_blocks) != database_blocks {
         return Ok(());
     }
 
@@ -108,7 +111,11 @@ fn prune(dir: &Path, keep: u32, now: Timestamp) -> Result<Option<Timestamp>, Bac
     obsolete_names.extend(times.iter().rev().skip(keep as usize).copied().map(file_name));
     for name in obsolete_names {
         let path = dir.join(name);
-        fs::remove_file(&path).map_err(io_error(&path))?;
+        match fs::remove_file(&path) {
+            // A share's cached listing may include files that another host has deleted.
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            result => result.map_err(io_error(&path))?,
+        }
     }
     Ok(times.pop())
 }

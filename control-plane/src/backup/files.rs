@@ -6,7 +6,8 @@
 
 use super::{BackupError, io_error};
 use hyperverge_control_base::keys::KeyFile;
-use rustix::fs::statvfs;
+use rustix::fs::{StatVfs, statvfs};
+use rustix::io::Errno;
 use sqlx::sqlite::SqliteConnectOptions;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
@@ -35,7 +36,22 @@ fn parent_dir(path: &Path) -> &Path {
 
 pub(super) fn sync_parent(path: &Path) -> Result<(), BackupError> {
     let dir = parent_dir(path);
-    File::open(dir).and_then(|dir| dir.sync_all()).map_err(io_error(dir))
+    match File::open(dir).and_then(|dir| dir.sync_all()) {
+        Err(error) if is_unsupported(&error) => Ok(()),
+        result => result.map_err(io_error(dir)),
+    }
+}
+
+/// Returns `true` if the filesystem lacks an operation. Some network shares can't lock files or
+/// sync directories.
+pub(super) fn is_unsupported(error: &io::Error) -> bool {
+    let codes = [Errno::INVAL, Errno::NOLCK, Errno::NOSYS, Errno::NOTSUP];
+    Errno::from_io_error(error).is_some_and(|code| codes.contains(&code))
+}
+
+/// Returns the size and free space of the filesystem containing `path`, if it reports them.
+pub(super) fn disk_usage(path: &Path) -> Option<StatVfs> {
+    statvfs(path).ok().filter(|disk| disk.f_blocks > 0)
 }
 
 /// Locks the parent directory until the returned handle is dropped. Fails if a restore or upgrade
@@ -53,7 +69,7 @@ pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
 /// Fails if the filesystem containing `path` has less than `required_bytes` of free space.
 pub(super) fn ensure_free_space(path: &Path, required_bytes: u64) -> Result<(), BackupError> {
     let dir = parent_dir(path);
-    let disk = statvfs(dir).map_err(|error| io_error(dir)(error.into()))?;
+    let Some(disk) = disk_usage(dir) else { return Ok(()) };
     let free_bytes = disk.f_bavail.saturating_mul(disk.f_frsize);
     if free_bytes < required_bytes {
         return Err(BackupError::InsufficientSpace {
@@ -73,7 +89,15 @@ pub(super) fn create_parent_dirs(path: &Path) -> Result<(), BackupError> {
     }
     create_parent_dirs(dir)?;
     DirBuilder::new().mode(0o700).create(dir).map_err(io_error(dir))?;
-    inherit_owner(dir)
+    match inherit_owner(dir) {
+        // A share may decide the owner itself, as NFS does with `root_squash`.
+        Err(BackupError::Io { source, .. })
+            if source.kind() == io::ErrorKind::PermissionDenied || is_unsupported(&source) =>
+        {
+            Ok(())
+        }
+        result => result,
+    }
 }
 
 /// When running as root, transfers ownership of `path` to the owner of its directory, which is the

@@ -27,7 +27,7 @@ pub(crate) async fn load(url: &str) -> Result<Vec<StoredKey>, BackupError> {
     }
 }
 
-pub(super) async fn load_from_sqlite(file: &Path) -> Result<Vec<StoredKey>, BackupError> {
+async fn load_from_sqlite(file: &Path) -> Result<Vec<StoredKey>, BackupError> {
     const COUNT_TABLES_SQL: &str =
         "SELECT COUNT(*) FROM sqlite_schema WHERE name IN ('key_fingerprints', 'other_keys')";
     let read_fingerprints = async {

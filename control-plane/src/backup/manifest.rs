@@ -10,6 +10,10 @@ use std::path::Path;
 /// Backup format version. Increment this when the table or the key encryption changes.
 pub(super) const FORMAT_VERSION: i64 = 1;
 
+/// The SQLite VFS for writing backups. It takes no locks, because they fail on many network shares,
+/// and an incomplete backup has only one user.
+pub(super) const LOCKLESS_VFS: &str = "unix-none";
+
 const CREATE_TABLE_SQL: &str = "CREATE TABLE hyperverge_backup (
     format          BIGINT NOT NULL,
     program_version TEXT NOT NULL,
@@ -56,8 +60,10 @@ impl BackupManifest {
         let to_error = || database_error(path.display().to_string());
         // No journal is needed, because the file isn't used until it is complete and has been
         // renamed.
-        let options =
-            SqliteConnectOptions::new().filename(path).journal_mode(SqliteJournalMode::Off);
+        let options = SqliteConnectOptions::new()
+            .filename(path)
+            .vfs(LOCKLESS_VFS)
+            .journal_mode(SqliteJournalMode::Off);
         let mut connection = SqliteConnection::connect_with(&options).await.map_err(to_error())?;
 
         // The table already exists if an earlier backup was used directly as the database.
@@ -81,7 +87,7 @@ impl BackupManifest {
             |reason: &str| BackupError::InvalidFile { path: path.into(), reason: reason.into() };
         std::fs::File::open(path).map_err(super::io_error(path))?;
         let not_a_backup = |_| invalid_file("is not a HyperVerge backup, or is corrupt");
-        let mut connection = open_read_only(path).await.map_err(not_a_backup)?;
+        let mut connection = open_backup(path).await.map_err(not_a_backup)?;
         let row = sqlx::query("SELECT * FROM hyperverge_backup").fetch_one(&mut connection).await;
         let row = row.map_err(not_a_backup)?;
 
@@ -122,12 +128,18 @@ pub(super) async fn open_read_only(path: &Path) -> Result<SqliteConnection, sqlx
         .await
 }
 
+/// Opens a file that nothing is writing to, without locking it.
+async fn open_backup(path: &Path) -> Result<SqliteConnection, sqlx::Error> {
+    let options = SqliteConnectOptions::new().filename(path).read_only(true).immutable(true);
+    SqliteConnection::connect_with(&options).await
+}
+
 /// Runs SQLite's quick integrity check, and returns the errors found or `ok`.
 ///
 /// A full check would also compare indexes with their tables, which can take hours. That is
 /// unnecessary because creating the backup rewrote both.
 pub(super) async fn quick_check(file: &Path) -> Result<String, sqlx::Error> {
-    let mut connection = open_read_only(file).await?;
+    let mut connection = open_backup(file).await?;
     let messages: Vec<String> =
         sqlx::query_scalar("PRAGMA quick_check(5)").fetch_all(&mut connection).await?;
     connection.close().await?;

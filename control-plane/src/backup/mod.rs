@@ -15,7 +15,7 @@
 //! | `create` | `backup`: writes the backup file |
 //! | `pending` | Locks an incomplete backup, and renames it when it is complete |
 //! | `upgrade` | Takes a backup before a SQLite database is migrated |
-//! | `record` | Records the time of a manual backup |
+//! | `record` | Records the time and file of a manual backup |
 //! | `schedule` | Runs scheduled backups, and alerts about them |
 //! | `directory` | Names and prunes scheduled backups, and protects the database's disk |
 //! | `restore` | `restore`: validates and installs a backup |

@@ -12,7 +12,6 @@ pub(super) const LOCK_SUFFIX: &str = ".write-lock";
 pub(super) struct PendingBackup {
     pub(super) temp_path: PathBuf,
     final_path: PathBuf,
-    handle: File,
     finished: bool,
     _lock: WriteLock,
 }
@@ -20,24 +19,25 @@ pub(super) struct PendingBackup {
 impl PendingBackup {
     pub(super) fn create(final_path: &Path) -> Result<Self, BackupError> {
         let temp_path = files::with_suffix(final_path, ".incomplete");
-        let handle = open_private(&temp_path)?;
+        // Create the file first, so that an error about the directory mentions it and not the lock.
+        open_private(&temp_path)?;
         let lock = WriteLock::acquire(final_path)?;
-        if !is_still_at(&handle, &temp_path) {
-            return Err(BackupError::ConcurrentBackup(final_path.to_owned()));
-        }
 
         let final_path = final_path.to_owned();
-        let pending_backup = Self { temp_path, final_path, handle, finished: false, _lock: lock };
+        let pending_backup = Self { temp_path, final_path, finished: false, _lock: lock };
         // Discard any data left by an interrupted backup.
         fs::remove_file(files::with_suffix(&pending_backup.temp_path, "-journal")).ok();
-        pending_backup.handle.set_len(0).map_err(io_error(&pending_backup.temp_path))?;
+        let handle = open_private(&pending_backup.temp_path)?;
+        handle.set_len(0).map_err(io_error(&pending_backup.temp_path))?;
         Ok(pending_backup)
     }
 
     /// Syncs the file and gives it its final name.
     pub(super) fn finish(mut self, overwrite: bool) -> Result<u64, BackupError> {
-        self.handle.sync_all().map_err(io_error(&self.temp_path))?;
-        let bytes = self.handle.metadata().map_err(io_error(&self.temp_path))?.len();
+        let handle = OpenOptions::new().write(true).open(&self.temp_path);
+        // Close the file before renaming it, because SMB servers can't rename an open file.
+        let metadata = handle.and_then(|handle| handle.sync_all().and_then(|()| handle.metadata()));
+        let bytes = metadata.map_err(io_error(&self.temp_path))?.len();
         if !overwrite && self.final_path.exists() {
             return Err(BackupError::AlreadyExists(self.final_path.clone()));
         }
@@ -58,8 +58,8 @@ impl Drop for PendingBackup {
     }
 }
 
-/// A lock on a separate file, because on NFS, SMB and macOS a lock on the backup itself would
-/// conflict with SQLite's locks. Dropping it deletes that file.
+/// A lock on a separate file, because on SMB a lock on the backup itself would block SQLite's
+/// writes. Dropping it deletes that file.
 struct WriteLock {
     path: PathBuf,
     _handle: File,
@@ -73,6 +73,9 @@ impl WriteLock {
             Ok(()) if is_still_at(&handle, &path) => Ok(Self { path, _handle: handle }),
             Ok(()) | Err(TryLockError::WouldBlock) => {
                 Err(BackupError::ConcurrentBackup(backup.to_owned()))
+            }
+            Err(TryLockError::Error(error)) if files::is_unsupported(&error) => {
+                Ok(Self { path, _handle: handle })
             }
             Err(TryLockError::Error(source)) => Err(BackupError::Io { path, source }),
         }

@@ -11,7 +11,7 @@ use hyperverge_control_core::incident::installation::Health;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::{format_elapsed, format_utc};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::backups::{self, BackupStatus};
+use hyperverge_control_store::backups::{self, BackupFile, BackupStatus};
 use hyperverge_control_store::incidents::installation::Component;
 use hyperverge_control_store::{StoreError, organisations};
 use hyperverge_logging::{error, warn};
@@ -97,14 +97,29 @@ impl<'a> BackupTask<'a> {
             self.latest = None;
         }
         if self.due_in().is_zero() {
-            match self.back_up(status).await {
+            let known_file = self.find_latest_file().await?;
+            match self.back_up(status, known_file).await {
                 Ok(backup) => self.handle_success(backup, status).await?,
                 Err(error) => self.handle_failure(&error, status).await?,
             }
             self.refresh_status().await?;
         }
         self.report(self.health.clone()).await?;
+
+        let may_have_replicas = self.settings.sqlite_file().is_none();
+        if may_have_replicas && self.find_latest_file().await?.is_some() {
+            hosting::hold_lease(self.shared, backups::FILE_LEASE, BACKUP_LEASE).await?;
+        }
         Ok(self.due_in())
+    }
+
+    /// Returns the file of the latest scheduled backup, if it still exists.
+    async fn find_latest_file(&self) -> Result<Option<BackupFile>, StoreError> {
+        let store = &self.shared.store;
+        let latest =
+            backups::latest_file(&mut store.read().await?, backups::SCHEDULED_FILE).await?;
+        let Some(file) = latest.map(|event| event.details) else { return Ok(None) };
+        Ok(file.is_present().await.then_some(file))
     }
 
     fn due_in(&self) -> Duration {
@@ -114,15 +129,19 @@ impl<'a> BackupTask<'a> {
 
     /// Runs the backup on its own thread, so that an unresponsive disk blocks neither other tasks,
     /// the overdue alert nor shutdown.
-    async fn back_up(&self, status: BackupStatus) -> Result<LatestBackup, BackupError> {
+    async fn back_up(
+        &self,
+        status: BackupStatus,
+        known_file: Option<BackupFile>,
+    ) -> Result<LatestBackup, BackupError> {
         let dir = self.settings.backup_dir();
         let settings = self.settings.clone();
         let (sender, mut receiver) = oneshot::channel();
         let work = move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            let result = runtime
-                .map_err(io_error(&settings.backup_dir()))
-                .and_then(|runtime| runtime.block_on(back_up_if_due(&settings, status)));
+            let result = runtime.map_err(io_error(&settings.backup_dir())).and_then(|runtime| {
+                runtime.block_on(back_up_if_due(&settings, status, known_file))
+            });
             sender.send(result).ok();
         };
         std::thread::Builder::new().name(NAME.into()).spawn(work).map_err(io_error(&dir))?;
@@ -158,8 +177,10 @@ impl<'a> BackupTask<'a> {
         let observed_at = tx.now().await?;
         // A key that was rotated during the backup may be missing, so the status stays outdated.
         let key_rotated_at = backups::status(&mut tx).await?.key_rotated_at;
-        if backup.is_new && key_rotated_at == status.key_rotated_at {
-            backups::record_success(&mut tx).await?;
+        if let Some(file) = &backup.new_file
+            && key_rotated_at == status.key_rotated_at
+        {
+            backups::record_success(&mut tx, file).await?;
         }
         tx.commit().await?;
 

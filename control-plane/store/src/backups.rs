@@ -1,10 +1,22 @@
-//! Records when the installation was last backed up.
+//! Records when and where the installation was last backed up.
 
-use crate::{StoreError, Tx, leases};
+use crate::leases::{self, Event};
+use crate::limits::{BACKUP_LOOKUP_TIMEOUT, MAX_BACKUP_LOOKUPS};
+use crate::{StoreError, Tx};
 use hyperverge_control_core::time::Timestamp;
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+use tokio::sync::{Semaphore, oneshot};
 
 /// The name under which [`leases::WRITE_TIMESTAMP_SQL`] stores the time of the latest backup.
 pub const COMPLETED: &str = "backup_completed";
+/// The name of the event that describes the latest manual backup to a file.
+pub const MANUAL_FILE: &str = "manual_backup_file";
+/// The name of the event that describes the latest scheduled backup.
+pub const SCHEDULED_FILE: &str = "scheduled_backup_file";
+/// The lease that a replica renews while it can see the latest scheduled backup, because other
+/// replicas may not have access to its disk.
+pub const FILE_LEASE: &str = "backup_file_seen";
 const FAILED: &str = "backup_failed";
 const KEY_ROTATED: &str = "key_rotated";
 
@@ -13,9 +25,11 @@ const KEY_ROTATED: &str = "key_rotated";
 pub struct BackupStatus {
     /// When a manual or scheduled backup last succeeded.
     pub completed_at: Option<Timestamp>,
+    /// When a scheduled backup last succeeded.
+    pub scheduled_at: Option<Timestamp>,
     /// When a scheduled backup last failed.
     pub failed_at: Option<Timestamp>,
-    /// When one of the installation's keys was last replaced.
+    /// When one of the installation's keys was last replaced or retired.
     pub key_rotated_at: Option<Timestamp>,
 }
 
@@ -24,10 +38,51 @@ impl BackupStatus {
         self.failed_at > self.completed_at
     }
 
-    /// Returns `true` if the latest backup lacks a current key.
+    /// Returns `true` if the keys have changed since the latest scheduled backup.
     pub fn is_outdated(&self) -> bool {
-        self.key_rotated_at > self.completed_at
+        self.key_rotated_at > self.scheduled_at
     }
+}
+
+/// The file that a backup was written to.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct BackupFile {
+    path: PathBuf,
+    size_bytes: u64,
+}
+
+impl BackupFile {
+    pub fn new(path: &Path, size_bytes: u64) -> Self {
+        Self { path: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()), size_bytes }
+    }
+
+    pub fn is_at(&self, path: &Path) -> bool {
+        std::path::absolute(path).is_ok_and(|path| path == self.path)
+    }
+
+    /// Returns `true` if the file still exists with its original size, and its disk responds.
+    pub async fn is_present(&self) -> bool {
+        static LOOKUPS: Semaphore = Semaphore::const_new(MAX_BACKUP_LOOKUPS);
+        let path = self.path.clone();
+        let read_size = async {
+            let permit = LOOKUPS.acquire().await.ok()?;
+            let (sender, receiver) = oneshot::channel();
+            // An unreachable share blocks indefinitely, which would keep the runtime's own threads
+            // from shutting down.
+            let look_up = move || {
+                sender.send(std::fs::metadata(path)).ok();
+                drop(permit);
+            };
+            std::thread::Builder::new().spawn(look_up).ok()?;
+            Some(receiver.await.ok()?.ok()?.len())
+        };
+        tokio::time::timeout(BACKUP_LOOKUP_TIMEOUT, read_size).await == Ok(Some(self.size_bytes))
+    }
+}
+
+/// Returns the [`MANUAL_FILE`] or [`SCHEDULED_FILE`], unless the database has since been restored.
+pub async fn latest_file(tx: &mut Tx, name: &str) -> Result<Option<Event<BackupFile>>, StoreError> {
+    Ok(leases::read_event(tx, name).await?.filter(|event| event.at > Timestamp::UNIX_EPOCH))
 }
 
 pub async fn status(tx: &mut Tx) -> Result<BackupStatus, StoreError> {
@@ -37,13 +92,15 @@ pub async fn status(tx: &mut Tx) -> Result<BackupStatus, StoreError> {
     let now = tx.now().await?;
     Ok(BackupStatus {
         completed_at: leases::read_timestamp(tx, COMPLETED).await?.filter(is_set),
+        scheduled_at: leases::read_timestamp(tx, SCHEDULED_FILE).await?.filter(is_set),
         failed_at: leases::read_timestamp(tx, FAILED).await?.filter(is_set),
         // A rotation dated in the future would make every new backup outdated.
         key_rotated_at: key_rotated_at.filter(|time| *time <= now),
     })
 }
 
-pub async fn record_success(tx: &mut Tx) -> Result<(), StoreError> {
+pub async fn record_success(tx: &mut Tx, file: &BackupFile) -> Result<(), StoreError> {
+    leases::write_event(tx, SCHEDULED_FILE, file).await?;
     leases::write_timestamp(tx, COMPLETED).await
 }
 

@@ -346,6 +346,14 @@ pub async fn set_verified(
     tx.execute(SQL, values).await.map(drop)
 }
 
+/// Discards the results of earlier tests, after a change to the channel's destination or secrets.
+pub async fn require_new_test(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE channels SET is_verified = FALSE, reconfigured_at = $3
+        WHERE organisation_id = $1 AND id = $2";
+    let now = tx.now().await?;
+    tx.execute(SQL, params![channel.organisation_id, channel.id, now]).await.map(drop)
+}
+
 fn fallback_column(channel: &Channel) -> Result<Option<String>, StoreError> {
     channel
         .fallback

@@ -108,7 +108,12 @@ pub async fn replace(
 /// Deletes the keys of the given kind in `state`, which is either old or next.
 pub async fn delete(tx: &mut Tx, kind: KeyKind, state: KeyState) -> Result<(), StoreError> {
     const SQL: &str = "DELETE FROM other_keys WHERE name = $1 AND state = $2";
-    tx.execute(SQL, params![kind.name(), <&str>::from(state)]).await.map(drop)
+    let deleted_count = tx.execute(SQL, params![kind.name(), <&str>::from(state)]).await?;
+    // Restoring an earlier backup would bring a retired key back.
+    if state == KeyState::Old && deleted_count > 0 {
+        backups::record_key_rotation(tx).await?;
+    }
+    Ok(())
 }
 
 async fn set_current(

@@ -8,6 +8,8 @@ use super::{Store, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// A lease acquired by this process, which may since have expired.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,6 +61,18 @@ pub async fn lock_if_held(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError
     Ok(tx.fetch_optional(sql, values).await?.is_some())
 }
 
+/// Returns `true` if a process other than `process` holds an installation-wide lease.
+pub async fn is_held_by_other(
+    tx: &mut Tx,
+    name: &str,
+    process: ProcessId,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT fence FROM leases
+        WHERE organisation_id = $1 AND name = $2 AND holder <> $3 AND held_until > $4";
+    let now = tx.now().await?;
+    Ok(tx.fetch_optional(SQL, params![OrganisationId::nil(), name, process, now]).await?.is_some())
+}
+
 /// Releases all of `holder`'s leases, so that other processes don't have to wait for them to
 /// expire.
 pub async fn release(tx: &mut Tx, holder: ProcessId) -> Result<(), StoreError> {
@@ -93,4 +107,38 @@ pub(super) async fn read_timestamp(
     const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
     tx.fetch_optional_as(SQL, params![OrganisationId::nil(), name], |row| row.get("held_until"))
         .await
+}
+
+/// Attaches the JSON `$3` to the timestamp with the name `$2`. `$1` is the nil UUID.
+pub const WRITE_DETAILS_SQL: &str =
+    "UPDATE leases SET details = $3 WHERE organisation_id = $1 AND name = $2";
+
+/// A stored time, and a description of what happened then.
+#[derive(Debug, Clone)]
+pub struct Event<T> {
+    pub at: Timestamp,
+    pub details: T,
+}
+
+/// Stores the current time and `details` under `name`.
+pub(super) async fn write_event(
+    tx: &mut Tx,
+    name: &str,
+    details: &impl Serialize,
+) -> Result<(), StoreError> {
+    let details = super::to_json_column("details", details)?;
+    write_timestamp(tx, name).await?;
+    tx.execute(WRITE_DETAILS_SQL, params![OrganisationId::nil(), name, details]).await.map(drop)
+}
+
+/// Returns the event last stored under `name`. A restore resets its time to zero.
+pub(super) async fn read_event<T: DeserializeOwned>(
+    tx: &mut Tx,
+    name: &str,
+) -> Result<Option<Event<T>>, StoreError> {
+    const SQL: &str = "SELECT held_until, details FROM leases
+        WHERE organisation_id = $1 AND name = $2 AND details IS NOT NULL";
+    let row = tx.fetch_optional(SQL, params![OrganisationId::nil(), name]).await?;
+    row.map(|row| Ok(Event { at: row.get("held_until")?, details: row.json("details")? }))
+        .transpose()
 }

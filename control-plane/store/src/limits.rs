@@ -195,3 +195,10 @@ pub const FALLBACK_TIMELINE_BATCH_SIZE: i64 = 200;
 
 /// Minimum time between log messages about unreadable values in the same column.
 pub const DAMAGE_LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How long to wait for a backup's disk to confirm that the file exists.
+pub const BACKUP_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum number of threads that an unresponsive backup disk can block.
+pub const MAX_BACKUP_LOOKUPS: usize = 8;
+/// Number of monitors whose regions the readiness checklist loads at a time.
+pub const READINESS_BATCH_SIZE: usize = 1_000;

@@ -154,8 +154,36 @@ class Backups(FleetCase):
             )
 
         wait_for("a backup with the new key", is_backed_up)
+
+        before_retirement = self.backups()[-1].read_bytes()
+        self.control_plane.run("keys", "retire", "link")
+        # A reload only shortens the wait. It takes no backup unless one is due.
+        self.reload()
+        wait_for("a backup without the old key", is_backed_up)
+        self.assertTrue(self.backups()[-1].read_bytes() != before_retirement, "no new backup")
+
         self.control_plane.shut_down()
         output = self.control_plane.run("restore", "--replace", self.backups()[-1])
         self.assertNotIn("re-enrol", output)
         output = self.control_plane.run("restore", "--replace", before_rotation)
         self.assertIn("re-enrol every agent", output)
+
+    def test_backup_and_restore_work_on_network_shares(self) -> None:
+        library = self.directory / "network_share.so"
+        source = Path(__file__).with_name("network_share.c")
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+        # A tmpfs without a size limit reports no free space, as some shares do.
+        share = self.directory / "share"
+        share.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=0", "none", share], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", share], check=True)
+        backup_dir = share / "50% #1?"
+        self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(backup_dir)})
+        wait_for("a scheduled backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
+        self.control_plane.shut_down()
+
+        for name in ("byte-range-flock", "no-directory-sync", "no-rename-while-open", "no-locks"):
+            self.control_plane.prefix = ["env", f"LD_PRELOAD={library}", f"SHARE_LIMITATION={name}"]
+            self.control_plane.run("backup", backup_dir / name)
+            self.assertEqual([file.name for file in backup_dir.glob(f"{name}*")], [name])
+        self.control_plane.run("restore", "--replace", backup_dir / "no-locks")

@@ -72,7 +72,9 @@ class Production(ShellCase):
         wait_for(
             "the warning", lambda: "Only the local region" in str(self.api.call("GET", "fallback"))
         )
+        self.shell("hyperverge channels test pager")
         self.assertIn("fallback", self.unready_items())
 
         self.shell("hyperverge channels edit pager --fallback-region eu")
+        self.shell("hyperverge channels test pager")
         wait_for("the remote fallback", lambda: "fallback" not in self.unready_items())

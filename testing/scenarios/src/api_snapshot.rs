@@ -117,6 +117,7 @@ pub async fn find_differences(
     recorded: &Map<String, Value>,
 ) -> Result<Vec<String>> {
     let mut differences = Vec::new();
+    let has_dead_channel = has_dead_channel(recorded);
     let is_comparable = |path: &str| {
         path != OPENAPI_PATH
             && !LIVE_ENDPOINTS.contains(&path.split_once('?').map_or(path, |(path, _)| path))
@@ -128,7 +129,10 @@ pub async fn find_differences(
                 compare(path, &[], &expected, &comparable_audit_log(&response)?, &mut differences);
             }
             Ok(response) if path == "readiness" => {
-                let expected = key_items_by_id(recorded)?;
+                let mut expected = key_items_by_id(recorded)?;
+                if has_dead_channel {
+                    expect_unready_channel_item(&mut expected);
+                }
                 compare(path, &[], &expected, &key_items_by_id(&response)?, &mut differences);
             }
             Ok(response) => {
@@ -157,6 +161,24 @@ fn comparable_audit_log(response: &Value) -> Result<Value> {
         }
     }
     Ok(page)
+}
+
+/// Returns `true` if the recording has the channel `retired`, which a monitor notifies although its
+/// receiver is gone.
+fn has_dead_channel(recorded: &Map<String, Value>) -> bool {
+    let channels = recorded.get("channels").and_then(|page| page["items"].as_array());
+    let is_dead = |channel: &Value| channel["name"] == "retired" && channel["enabled"] == false;
+    channels.is_some_and(|channels| channels.iter().any(is_dead))
+}
+
+/// Corrects a readiness list from version 0.5.0, which only required one tested default channel.
+fn expect_unready_channel_item(readiness: &mut Value) {
+    let item = &readiness["items"]["channel"];
+    if item["ready"] == true {
+        let corrected = json!({ "id": item["id"], "title": item["title"], "link": item["link"], "ready": false });
+        readiness["items"]["channel"] = corrected;
+        readiness["ready"] = false.into();
+    }
 }
 
 /// Converts the readiness list's `items` to an object, so that a new item counts as a new field.

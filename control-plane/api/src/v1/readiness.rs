@@ -8,13 +8,14 @@ use axum::extract::State;
 use hyperverge_api_types::{Readiness, ReadinessItem};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::{
-    Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity, assess_agent_versions,
-    assess_backup, assess_channels, assess_ephemeral_tokens, assess_fallback, assess_https,
-    assess_regions,
+    AlertRouting, Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity,
+    assess_agent_versions, assess_backup, assess_ephemeral_tokens, assess_fallback, assess_https,
 };
 use hyperverge_control_store::agents::{self, Agent};
+use hyperverge_control_store::objectives::StoredObjective;
 use hyperverge_control_store::{
-    Dialect, Tx, backups, fallback, key_fingerprints, organisations, readiness, tokens,
+    Dialect, Tx, backups, definitions, fallback, key_fingerprints, leases, monitors, organisations,
+    readiness, tokens,
 };
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
@@ -31,24 +32,15 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readiness>, Problem> {
     let organisation = caller.organisation;
     let upgrade_command = Installer::load(&api).await.upgrade_command();
-    let mut tx = api.shared.store.read().await?;
-    let now = tx.now().await?;
-    let is_primary = organisations::primary_id(&mut tx).await? == Some(organisation);
-    let mut items = if is_primary { host_items(&api, &mut tx).await? } else { Vec::new() };
+    let store = &api.shared.store;
+    let is_primary =
+        organisations::primary_id(&mut store.read().await?).await? == Some(organisation);
+    let mut items = if is_primary { host_items(&api).await? } else { Vec::new() };
 
-    let channels = assess_channels(&readiness::list_enabled_channels(&mut tx, organisation).await?);
-    let regions = assess_regions(readiness::count_online_regions(&mut tx, organisation).await?);
-    let coverages = fallback::load_coverage(&mut tx, organisation).await?;
-    let working =
-        coverages.iter().find(|coverage| coverage.is_working() && !coverage.is_local_only());
-    let fallback = assess_fallback(&FallbackState {
-        has_channel: !coverages.is_empty(),
-        has_local_only_channel: coverages.iter().any(fallback::ChannelCoverage::is_local_only),
-        working_channel: working.map(|coverage| coverage.channel.name.clone()),
-        has_watchdog: is_primary && !api.shared.settings().watchdog.url.is_empty(),
-        watchdog_ping_age: readiness::last_watchdog_ping(&mut tx).await?.map(|at| now - at),
-    });
-
+    let mut tx = store.read().await?;
+    let channels = check_channels(&mut tx, organisation).await?;
+    let fallback = check_fallback(&api, &mut tx, organisation, is_primary).await?;
+    let regions = readiness::load_region_coverage(&mut tx, organisation).await?.assess();
     items.extend([
         item("channel", "Tested channel", "/ui/notifications", channels),
         item("fallback", "Fallback or watchdog", "/ui/manual/guides/fallback-alerts", fallback),
@@ -61,17 +53,75 @@ async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readin
     Ok(Json(Readiness { ready: items.iter().all(|item| item.ready), items }))
 }
 
-/// Returns the items that only the host's operator can fix.
-async fn host_items(api: &Api, tx: &mut Tx) -> Result<Vec<ReadinessItem>, Problem> {
+async fn check_channels(tx: &mut Tx, organisation: OrganisationId) -> Result<Assessment, Problem> {
+    let monitors = monitors::load_all_enabled(tx, organisation).await?;
+    let objectives: Vec<StoredObjective> = definitions::find(tx, organisation, None).await?;
+    let routing = AlertRouting {
+        channels: readiness::load_channels(tx, organisation).await?,
+        routes: hyperverge_control_store::routes::list_all(tx, organisation).await?,
+        monitors: monitors.values().map(|monitor| &*monitor.spec).collect(),
+        objectives: objectives.iter().map(|objective| &objective.spec).collect(),
+    };
+    Ok(routing.assess())
+}
+
+async fn check_fallback(
+    api: &Api,
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    is_primary: bool,
+) -> Result<Assessment, Problem> {
     let settings = api.shared.settings();
+    let watchdog_url = if is_primary { settings.watchdog.url.expose() } else { "" };
+    let own_url = format!("{}/", settings.server.public_url.trim_end_matches('/'));
+    let pinged_at = readiness::last_watchdog_ping(tx, &api.shared.keys, watchdog_url).await?;
     let now = tx.now().await?;
-    let status = backups::status(tx).await?;
+
+    let coverages = fallback::load_coverage(tx, organisation).await?;
+    let remote =
+        coverages.iter().find(|coverage| coverage.is_working() && !coverage.is_local_only());
+    let tested = coverages.iter().find(|coverage| coverage.is_tested());
+    Ok(assess_fallback(&FallbackState {
+        has_channel: !coverages.is_empty(),
+        has_local_only_channel: coverages.iter().any(fallback::ChannelCoverage::is_local_only),
+        remote_channel: remote.map(|coverage| coverage.channel.name.clone()),
+        tested_channel: tested.map(|coverage| coverage.channel.name.clone()),
+        is_own_watchdog: watchdog_url.to_lowercase().starts_with(&own_url.to_lowercase()),
+        has_watchdog: !watchdog_url.is_empty(),
+        watchdog_ping_age: pinged_at.map(|at| now - at),
+    }))
+}
+
+/// Returns the items that only the host's operator can fix.
+async fn host_items(api: &Api) -> Result<Vec<ReadinessItem>, Problem> {
+    let settings = api.shared.settings();
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let status = backups::status(&mut tx).await?;
+    let scheduled = backups::latest_file(&mut tx, backups::SCHEDULED_FILE).await?;
+    let manual = backups::latest_file(&mut tx, backups::MANUAL_FILE).await?;
+    let is_on_other_replica =
+        leases::is_held_by_other(&mut tx, backups::FILE_LEASE, api.shared.instance_id).await?;
+    // Release the connection before waiting for the backup's disk.
+    drop(tx);
+
+    let mut backed_up_at = None;
+    if is_on_other_replica {
+        backed_up_at = scheduled.as_ref().map(|backup| backup.at);
+    }
+    for backup in scheduled.iter().chain(&manual) {
+        if Some(backup.at) > backed_up_at && backup.details.is_present().await {
+            backed_up_at = Some(backup.at);
+        }
+    }
+
     let backup = assess_backup(BackupState {
-        age: status.completed_at.map(|completed_at| now - completed_at),
+        age: backed_up_at.map(|at| now - at),
+        has_succeeded: status.completed_at.is_some(),
         max_age: settings.backup.max_age(),
         is_scheduled: settings.backup.is_scheduled(),
         is_failing: status.is_failing(),
-        is_outdated: status.is_outdated(),
+        is_outdated: status.key_rotated_at > backed_up_at,
         is_keys_only: api.shared.store.dialect() == Dialect::Postgres,
     });
     let https =

@@ -1,13 +1,11 @@
 //! The readiness items about agent versions and enrolment tokens.
 
-use super::Assessment;
+use super::{Assessment, MAX_LISTED, format_names};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_utc;
 
 const MIN_TOKEN_LIFETIME: TimeDelta = TimeDelta::from_days(30);
 const MIN_REMAINING_USES_PERCENT: i64 = 10;
-/// The number of hosts or tokens that a summary describes.
-const MAX_LISTED: usize = 5;
 
 /// Assesses agent versions. `upgrade_command` is `None` if no agent packages are served.
 pub fn assess_agent_versions(outdated_hosts: &[&str], upgrade_command: Option<&str>) -> Assessment {
@@ -16,10 +14,7 @@ pub fn assess_agent_versions(outdated_hosts: &[&str], upgrade_command: Option<&s
         1 => "1 agent is".to_owned(),
         count => format!("{count} agents are"),
     };
-    let mut hosts = outdated_hosts[..outdated_hosts.len().min(MAX_LISTED)].join(", ");
-    if outdated_hosts.len() > MAX_LISTED {
-        hosts += &format!(" and {} more", outdated_hosts.len() - MAX_LISTED);
-    }
+    let hosts = format_names(outdated_hosts);
 
     let fix = match upgrade_command {
         Some(command) => {

@@ -1,17 +1,21 @@
 //! The production readiness checklist. An item needs evidence that it works, not only a setting.
 
 mod agents;
+mod channels;
+mod regions;
 
 use crate::hosting::CertificateStatus;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
 
 pub use agents::{EphemeralToken, TokenCapacity, assess_agent_versions, assess_ephemeral_tokens};
+pub use channels::{AlertRouting, ChannelState, ChannelStatus};
+pub use regions::RegionCoverage;
 
 /// The region of the agent that runs on the control plane's own host.
 pub const LOCAL_REGION: &str = "local";
-/// The number of regions needed to confirm an outage while one region is offline.
-const MIN_REGIONS: i64 = 3;
+/// The number of names or problems that a summary lists.
+const MAX_LISTED: usize = 5;
 /// The watchdog is pinged every minute, so this tolerates a restart but not a lasting failure.
 const MAX_WATCHDOG_PING_AGE: TimeDelta = TimeDelta::from_mins(3);
 
@@ -30,6 +34,16 @@ impl Assessment {
 
     fn not_ready(summary: impl Into<String>, fix: impl Into<String>) -> Self {
         Self { summary: summary.into(), fix: Some(fix.into()) }
+    }
+}
+
+/// Joins the first few names, and counts the others.
+fn format_names(names: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut names = names.into_iter();
+    let listed: Vec<_> = names.by_ref().take(MAX_LISTED).map(|name| name.to_string()).collect();
+    match names.count() {
+        0 => listed.join(", "),
+        others => format!("{} and {others} more", listed.join(", ")),
     }
 }
 
@@ -76,8 +90,10 @@ pub fn assess_https(
 
 #[derive(Debug, Clone, Copy)]
 pub struct BackupState {
-    /// The age of the latest successful backup, whether manual or scheduled.
+    /// The age of the latest backup that still exists, whether manual or scheduled.
     pub age: Option<TimeDelta>,
+    /// Whether any backup has succeeded, even if its file is gone.
+    pub has_succeeded: bool,
     pub max_age: TimeDelta,
     pub is_scheduled: bool,
     pub is_failing: bool,
@@ -89,7 +105,7 @@ pub struct BackupState {
 
 pub fn assess_backup(backup: BackupState) -> Assessment {
     let fix = if backup.is_scheduled {
-        "Check the backup directory's free space and permissions, and the control plane's log."
+        "Check the backup directory and the control plane's log, then reload the control plane to take a new backup."
     } else {
         "Set `[backup] passphrase` to schedule backups."
     };
@@ -97,11 +113,16 @@ pub fn assess_backup(backup: BackupState) -> Assessment {
         return Assessment::not_ready("The last backup failed.", fix);
     }
     let Some(age) = backup.age else {
-        return Assessment::not_ready("No backup has been made yet.", fix);
+        let summary = if backup.has_succeeded {
+            "The last backup was deleted or changed, or is where the control plane cannot see it."
+        } else {
+            "No backup has been made yet."
+        };
+        return Assessment::not_ready(summary, fix);
     };
     if backup.is_outdated {
         return Assessment::not_ready(
-            "A key has been rotated since the last backup.",
+            "A key has been rotated or retired since the last backup.",
             "Make a new backup. If backups are scheduled, one starts within a minute.",
         );
     }
@@ -113,55 +134,34 @@ pub fn assess_backup(backup: BackupState) -> Assessment {
     Assessment { summary, fix: (age > backup.max_age).then(|| fix.to_owned()) }
 }
 
-/// An enabled notification channel.
-#[derive(Debug, Clone)]
-pub struct ChannelState {
-    pub name: String,
-    pub is_default: bool,
-    /// Whether the current destination accepted the latest test or notification.
-    pub is_verified: bool,
-}
-
-/// Requires a working default channel, because alerts about the installation are sent there.
-pub fn assess_channels(channels: &[ChannelState]) -> Assessment {
-    match channels.iter().max_by_key(|channel| (channel.is_default, channel.is_verified)) {
-        None => Assessment::not_ready(
-            "There is no enabled notification channel.",
-            "Add a channel, and send it a test.",
-        ),
-        Some(ChannelState { is_default: false, .. }) => Assessment::not_ready(
-            "There is no default channel to receive alerts about HyperVerge itself.",
-            "Make a tested channel a default: `hyperverge channels edit NAME --default`.",
-        ),
-        Some(ChannelState { name, is_verified: false, .. }) => Assessment::not_ready(
-            format!("The default channel {name} is untested, or its last message failed."),
-            "Send it a test: `hyperverge channels test NAME`.",
-        ),
-        Some(ChannelState { name, .. }) => {
-            Assessment::ready(format!("The default channel {name} accepted its last message."))
-        }
-    }
-}
-
 /// The ways in which users can learn that the control plane is down.
 #[derive(Debug, Clone, Default)]
 pub struct FallbackState {
     pub has_channel: bool,
     /// Whether there is a channel that only [`LOCAL_REGION`] can send to.
     pub has_local_only_channel: bool,
-    /// The name of a fallback channel that an online agent in another region can send to.
-    pub working_channel: Option<String>,
+    /// The name of a fallback channel that an online agent in another region holds.
+    pub remote_channel: Option<String>,
+    /// The name of a fallback channel that such an agent has reached with its current settings.
+    pub tested_channel: Option<String>,
+    /// Whether the watchdog's URL points to the control plane itself.
+    pub is_own_watchdog: bool,
     pub has_watchdog: bool,
-    /// The time since the watchdog last accepted a ping.
+    /// The time since the watchdog's current URL last accepted a ping.
     pub watchdog_ping_age: Option<TimeDelta>,
 }
 
 pub fn assess_fallback(state: &FallbackState) -> Assessment {
     let has_recent_ping = state.watchdog_ping_age.is_some_and(|age| age <= MAX_WATCHDOG_PING_AGE);
-    if let Some(name) = &state.working_channel {
+    if let Some(name) = &state.tested_channel {
         Assessment::ready(format!("Agents alert {name} if the control plane is down."))
-    } else if state.has_watchdog && has_recent_ping {
+    } else if state.has_watchdog && has_recent_ping && !state.is_own_watchdog {
         Assessment::ready("The watchdog is receiving pings.")
+    } else if let Some(name) = &state.remote_channel {
+        Assessment::not_ready(
+            format!("No remote agent has reached {name} since the channel last changed or failed."),
+            format!("Test it from the agents: `hyperverge channels test {name}`."),
+        )
     } else if state.has_local_only_channel {
         Assessment::not_ready(
             "Only the local region can send fallback alerts, and it goes down with the control plane's host.",
@@ -171,6 +171,11 @@ pub fn assess_fallback(state: &FallbackState) -> Assessment {
         Assessment::not_ready(
             "No online agent can send to a fallback channel.",
             "Check that the channel's fallback regions have an up-to-date agent online, then test the channel.",
+        )
+    } else if state.is_own_watchdog {
+        Assessment::not_ready(
+            "The watchdog is this control plane, which cannot report its own outage.",
+            "Set `[watchdog] url` to a service on another host.",
         )
     } else if state.has_watchdog {
         Assessment::not_ready(
@@ -182,23 +187,6 @@ pub fn assess_fallback(state: &FallbackState) -> Assessment {
             "Nobody is alerted if the control plane goes down.",
             "Choose a fallback region for a channel, or set `[watchdog] url`.",
         )
-    }
-}
-
-/// Assesses the number of regions that have an agent online.
-pub fn assess_regions(online_count: i64) -> Assessment {
-    const FIX: &str = "Run agents in at least three regions, ideally at different providers.";
-    match online_count {
-        MIN_REGIONS.. => Assessment::ready(format!("{online_count} regions have an agent online.")),
-        2 => Assessment::not_ready(
-            "Only 2 regions have an agent online, so alerts are delayed if either goes offline.",
-            FIX,
-        ),
-        1 => Assessment::not_ready(
-            "Only 1 region has an agent online, so its network problems look like outages.",
-            FIX,
-        ),
-        _ => Assessment::not_ready("No region has an agent online.", FIX),
     }
 }
 
@@ -228,6 +216,7 @@ mod tests {
     fn schedule_does_not_replace_a_recent_backup() {
         let recent = BackupState {
             age: Some(DAY),
+            has_succeeded: true,
             max_age: DAY,
             is_scheduled: true,
             is_failing: false,

@@ -32,6 +32,7 @@ mod report_email;
 mod response;
 mod secret;
 mod sender;
+mod settings_changes;
 mod signing;
 mod subscribers;
 mod test_notice;
@@ -77,9 +78,16 @@ pub fn run(
         let watchdog_task = watchdog::run(shared.clone(), cancel.clone());
         let reminder_task = reminders::run(shared.clone(), cancel.clone());
         let subscriber_task = subscribers::run(shared.clone(), cancel.clone());
+        let settings_task = settings_changes::run(shared.clone(), cancel.clone());
         let notifier = Notifier::new(shared, senders, DeliveryTimings::default())
             .with_settings_updates(settings);
-        tokio::join!(notifier.run(cancel), watchdog_task, reminder_task, subscriber_task);
+        tokio::join!(
+            notifier.run(cancel),
+            watchdog_task,
+            reminder_task,
+            subscriber_task,
+            settings_task
+        );
         Ok(())
     })
 }

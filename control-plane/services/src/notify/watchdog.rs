@@ -57,7 +57,7 @@ async fn ping_if_healthy(shared: &Shared) -> Result<(), String> {
     let connector = connector.map_err(|error| error.to_string())?.for_operator();
     match tokio::time::timeout(PING_TIMEOUT, http::get(&connector, url)).await {
         Ok(Ok(status)) if status.is_success() => {
-            if let Err(error) = record_ping(shared).await {
+            if let Err(error) = record_ping(shared, url).await {
                 warn!(%error, "cannot record the watchdog ping for the readiness checklist");
             }
             Ok(())
@@ -68,9 +68,9 @@ async fn ping_if_healthy(shared: &Shared) -> Result<(), String> {
     }
 }
 
-async fn record_ping(shared: &Shared) -> Result<(), StoreError> {
+async fn record_ping(shared: &Shared, url: &str) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    readiness::record_watchdog_ping(&mut tx).await?;
+    readiness::record_watchdog_ping(&mut tx, &shared.keys, url).await?;
     tx.commit().await
 }
 

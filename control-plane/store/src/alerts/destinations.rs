@@ -27,14 +27,16 @@ pub async fn record_channel_edit(
             AND incident_id IN (SELECT lead_id FROM alert_members
                 WHERE organisation_id = $1 AND channel_id = $2 AND NOT is_ended)";
 
-    let is_unchanged =
-        match (decrypt_resolved_config(keys, old), decrypt_resolved_config(keys, new)) {
-            (Ok(old_config), Ok(new_config)) => old_config.has_same_destination(&new_config),
-            _ => old.sealed_config == new.sealed_config,
-        };
-    if !is_unchanged || old.config.recipients() != new.config.recipients() {
-        channels::set_verified(tx, new, false).await?;
+    let old_config = decrypt_resolved_config(keys, old).ok();
+    let new_config = decrypt_resolved_config(keys, new).ok();
+    if old_config != new_config {
+        channels::require_new_test(tx, new).await?;
     }
+
+    let is_unchanged = match old_config.zip(new_config) {
+        Some((old_config, new_config)) => old_config.has_same_destination(&new_config),
+        None => old.sealed_config == new.sealed_config,
+    };
     if is_unchanged {
         return Ok(());
     }

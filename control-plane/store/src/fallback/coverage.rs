@@ -4,9 +4,10 @@ use super::messages::{self, StoredMessage};
 use super::plans::{self, PlanHolder, credentials_hash};
 use crate::agents::AgentState;
 use crate::channels::Channel;
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::LOCAL_REGION;
+use hyperverge_control_core::time::Timestamp;
 
 /// A fallback channel and the agents of its regions.
 #[derive(Debug, Clone)]
@@ -17,6 +18,8 @@ pub struct ChannelCoverage {
     pub revoked_holders: Vec<String>,
     /// Newest first.
     pub messages: Vec<StoredMessage>,
+    /// When the channel's destination or secrets last changed.
+    reconfigured_at: Option<Timestamp>,
 }
 
 /// An enrolled agent in one of a channel's fallback regions.
@@ -48,8 +51,27 @@ impl ChannelCoverage {
 
     /// Returns `true` if the only ready agents are in the control plane's own region.
     pub fn is_local_only(&self) -> bool {
-        let mut ready = self.agents.iter().filter(|entry| entry.readiness == AgentReadiness::Ready);
-        self.is_working() && ready.all(|entry| entry.agent.region == LOCAL_REGION)
+        self.is_working() && self.ready_remote_agents().next().is_none()
+    }
+
+    /// Returns `true` if a ready agent in another region has reached every recipient since the
+    /// channel last changed or started failing.
+    pub fn is_tested(&self) -> bool {
+        let since = self.reconfigured_at.max(self.channel.failing_since);
+        let recipients = self.channel.config.recipients();
+        self.ready_remote_agents().any(|agent| {
+            recipients.iter().all(|recipient| {
+                self.messages
+                    .iter()
+                    .find(|message| message.agent_id == agent.id && message.recipient == *recipient)
+                    .is_some_and(|latest| latest.error.is_none() && Some(latest.sent_at) > since)
+            })
+        })
+    }
+
+    fn ready_remote_agents(&self) -> impl Iterator<Item = &PlanHolder> {
+        let ready = self.agents.iter().filter(|entry| entry.readiness == AgentReadiness::Ready);
+        ready.map(|entry| &entry.agent).filter(|agent| agent.region != LOCAL_REGION)
     }
 
     /// Returns the names of the channel's fallback regions.
@@ -89,12 +111,20 @@ pub async fn load_coverage(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<ChannelCoverage>, StoreError> {
+    const SQL: &str = "SELECT reconfigured_at FROM channels WHERE organisation_id = $1 AND id = $2";
     let holders = plans::list_holders(tx, organisation_id).await?;
     let mut coverages = Vec::new();
     for channel in super::list_channels(tx, organisation_id).await? {
         let messages = messages::list(tx, organisation_id, channel.id).await?;
-        let mut coverage =
-            ChannelCoverage { channel, messages, agents: Vec::new(), revoked_holders: Vec::new() };
+        let row = tx.fetch_optional(SQL, params![organisation_id, channel.id]).await?;
+        let reconfigured_at = row.map_or(Ok(None), |row| row.get("reconfigured_at"))?;
+        let mut coverage = ChannelCoverage {
+            channel,
+            messages,
+            reconfigured_at,
+            agents: Vec::new(),
+            revoked_holders: Vec::new(),
+        };
         holders.iter().for_each(|agent| coverage.add_agent(agent));
         coverages.push(coverage);
     }
