@@ -4,9 +4,20 @@
 use hyperverge_cli::command::Arguments;
 use hyperverge_cli::print::{ensure_written, report_error};
 use std::process::ExitCode;
+use std::time::Duration;
 
-#[tokio::main]
-async fn main() -> ExitCode {
+/// How long to wait for background work at exit. A DNS lookup can't be cancelled, and may still be
+/// running after the command has completed through a proxy.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+
+fn main() -> std::io::Result<ExitCode> {
+    let runtime = tokio::runtime::Runtime::new()?;
+    let code = runtime.block_on(run());
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    Ok(code)
+}
+
+async fn run() -> ExitCode {
     let arguments = Arguments::from_command_line();
     // Windows consoles print escape sequences literally by default. This does nothing elsewhere.
     anstyle_query::windows::enable_ansi_colors();

@@ -8,6 +8,7 @@ mod pages;
 mod retry;
 mod streaming;
 mod tokens;
+mod transport;
 pub(crate) mod web_page;
 
 use anyhow::Context;
@@ -30,6 +31,7 @@ pub use hyperverge_api_types::{Agent, Incident, MonitorRegions, Page, RegionStat
 pub(crate) use pages::Paginator;
 pub(crate) use retry::RetryPolicy;
 pub use tokens::{TokenFile, Tokens};
+pub(crate) use transport::Transport;
 
 /// Sent with every request, because firewalls reject requests that have no `User-Agent`.
 const USER_AGENT: &str = concat!("hyperverge-cli/", env!("CARGO_PKG_VERSION"));
@@ -120,7 +122,7 @@ impl std::fmt::Debug for Login {
 /// An authenticated client for a control plane's REST API.
 #[derive(Debug)]
 pub struct Client {
-    http: reqwest::Client,
+    transport: Transport,
     base_url: String,
     auth: AuthMethod,
 }
@@ -138,28 +140,25 @@ enum AuthMethod {
 
 impl Client {
     /// Creates a client for `base_url` (`http://host:port`) that signs in with `login` on first
-    /// use. Proxy environment variables are ignored.
+    /// use.
     pub fn new(base_url: &str, login: Login) -> Result<Self, ClientError> {
-        let http = http_client(base_url, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: base_url.to_owned(), source })?;
+        let transport = api_transport(base_url, None)?;
         let auth = AuthMethod::Password(login, Mutex::new(None));
-        Ok(Self { http, base_url: base_url.to_owned(), auth })
+        Ok(Self { transport, base_url: base_url.to_owned(), auth })
     }
 
     /// Creates a client that uses the tokens stored by an earlier sign-in.
     pub fn from_token_file(file: TokenFile) -> Result<Self, ClientError> {
         let stored_tokens = read_tokens(&file)?;
-        let http = session_http_client(&stored_tokens).map_err(|source| {
-            ClientError::Unreachable { base: stored_tokens.url.clone(), source }
-        })?;
-        Ok(Self { http, base_url: stored_tokens.url, auth: AuthMethod::StoredSession(file) })
+        let transport =
+            api_transport(&stored_tokens.url, session_tls_config(&stored_tokens).as_ref())?;
+        Ok(Self { transport, base_url: stored_tokens.url, auth: AuthMethod::StoredSession(file) })
     }
 
     /// Creates a client that authenticates with an API token.
     pub fn with_token(base_url: &str, token: String) -> Result<Self, ClientError> {
-        let http = http_client(base_url, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: base_url.to_owned(), source })?;
-        Ok(Self { http, base_url: base_url.to_owned(), auth: AuthMethod::ApiToken(token) })
+        let transport = api_transport(base_url, None)?;
+        Ok(Self { transport, base_url: base_url.to_owned(), auth: AuthMethod::ApiToken(token) })
     }
 
     /// Returns the URL of the control plane.
@@ -273,7 +272,7 @@ impl Client {
         path: &str,
         password: Option<&str>,
     ) -> Result<String, ClientError> {
-        let mut request = self.http.get(format!("{}{path}", self.base_url));
+        let mut request = self.transport.client().await.get(format!("{}{path}", self.base_url));
         if password.is_some() {
             request = request.basic_auth("", password);
         }
@@ -383,7 +382,11 @@ impl Client {
         body: Option<&Value>,
         token: Option<&str>,
     ) -> Result<Vec<u8>, ClientError> {
-        let mut request = self.http.request(method.clone(), format!("{}{path}", self.base_url));
+        let mut request = self
+            .transport
+            .client()
+            .await
+            .request(method.clone(), format!("{}{path}", self.base_url));
         if let Some(body) = body {
             request = request.json(body);
         }
@@ -475,23 +478,33 @@ fn save_tokens(
     file.save(&tokens).map_err(to_error)
 }
 
-/// Builds an HTTP client for the control plane at `base_url`. Plain HTTP doesn't load the
-/// certificate store, which a minimal container may lack.
+/// Builds an HTTP client for a control plane that this process started.
+#[cfg(unix)]
 pub(crate) fn http_client(base_url: &str, timeout: Duration) -> reqwest::Result<reqwest::Client> {
     http_client_builder(base_url, timeout).no_proxy().build()
 }
 
-/// Builds an HTTP client that trusts the session's CA file, unless `--ca-file` overrides it.
-fn session_http_client(session: &Tokens) -> reqwest::Result<reqwest::Client> {
-    let mut builder = http_client_builder(&session.url, REQUEST_TIMEOUT).no_proxy();
-    if let (Some(file), None) = (&session.ca_file, CUSTOM_TLS.get()) {
-        match load_tls_config(file) {
-            Ok(config) => builder = builder.tls_backend_preconfigured(config),
-            // The system's certificate store may be sufficient by now.
-            Err(error) => crate::print::stderr_line(&format!("warning: {error:#}")),
-        }
+fn api_transport(
+    base_url: &str,
+    tls: Option<&rustls::ClientConfig>,
+) -> Result<Transport, ClientError> {
+    let builder = || match tls {
+        Some(tls) => base_client_builder(REQUEST_TIMEOUT).tls_backend_preconfigured(tls.clone()),
+        None => http_client_builder(base_url, REQUEST_TIMEOUT),
+    };
+    Transport::new(&format!("{base_url}/live"), builder)
+        .map_err(|source| ClientError::Unreachable { base: base_url.to_owned(), source })
+}
+
+/// Loads the session's CA file, unless `--ca-file` overrides it.
+fn session_tls_config(session: &Tokens) -> Option<rustls::ClientConfig> {
+    if CUSTOM_TLS.get().is_some() {
+        return None;
     }
-    builder.build()
+    // An error is only a warning, because the system's certificate store may be sufficient by now.
+    load_tls_config(session.ca_file.as_ref()?)
+        .inspect_err(|error| crate::print::stderr_line(&format!("warning: {error:#}")))
+        .ok()
 }
 
 /// Returns the builder that all of the CLI's HTTP clients start from.
@@ -499,7 +512,8 @@ pub(crate) fn base_client_builder(timeout: Duration) -> reqwest::ClientBuilder {
     reqwest::Client::builder().user_agent(USER_AGENT).timeout(timeout)
 }
 
-/// Returns an HTTP client builder for `base_url` that trusts any additional CAs.
+/// Returns an HTTP client builder for `base_url` that trusts any additional CAs. Plain HTTP
+/// doesn't load the certificate store, which a minimal container may lack.
 pub(crate) fn http_client_builder(base_url: &str, timeout: Duration) -> reqwest::ClientBuilder {
     let builder = base_client_builder(timeout);
     match CUSTOM_TLS.get() {

@@ -60,8 +60,8 @@ impl Client {
         token: &str,
         retry_policy: RetryPolicy,
     ) -> Result<Response, ClientError> {
-        let request =
-            self.http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
+        let http = self.transport.client().await;
+        let request = http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
         let request = request.header(ACCEPT, "application/x-ndjson").timeout(STREAMING_TIMEOUT);
         retry::send(request, retry_policy).await.map_err(|source| self.unreachable_error(source))
     }

@@ -1,6 +1,6 @@
 //! Fetches JSON from a discovery source.
 
-use crate::client::web_page;
+use crate::client::{Transport, web_page};
 use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -17,7 +17,7 @@ const MESSAGE_CHARS: usize = 300;
 
 #[derive(Debug)]
 pub(super) struct Downloader {
-    pub(super) http: reqwest::Client,
+    pub(super) transport: Transport,
     /// File containing the bearer token. It is reread for every request, because Kubernetes rotates
     /// the token.
     pub(super) token_file: Option<PathBuf>,
@@ -39,9 +39,10 @@ struct Status {
 
 impl Downloader {
     pub(super) async fn get<T: DeserializeOwned>(&self, url: Url) -> Result<T> {
-        let mut request = self.http.get(url).header("accept", "application/json");
+        let mut request =
+            self.transport.client().await.get(url).header("accept", "application/json");
         if let Some(file) = &self.token_file {
-            let token = std::fs::read_to_string(file)
+            let token = hyperverge_platform::text::read_file(file)
                 .with_context(|| format!("could not read the token in {}", file.display()))?;
             ensure!(!token.trim().is_empty(), "the token file {} is empty", file.display());
             request = request.bearer_auth(token.trim());

@@ -4,7 +4,7 @@
 use super::download::{self, Downloader};
 use super::endpoint::{Endpoint, Scheme};
 use super::target::{Listing, SharedStringMap, Target};
-use crate::client::http_client;
+use crate::client::{Transport, http_client_builder};
 use anyhow::{Context, Result, anyhow, ensure};
 use hyperverge_import::format_yaml_error;
 use hyperverge_import::name;
@@ -77,8 +77,9 @@ impl FileSdArgs {
 
 impl HttpSdArgs {
     pub(super) fn downloader(&self) -> Result<Downloader> {
-        let http = http_client(self.url.as_str(), download::TIMEOUT)?;
-        Ok(Downloader { http, token_file: self.token_file.clone() })
+        let url = self.url.as_str();
+        let transport = Transport::new(url, || http_client_builder(url, download::TIMEOUT))?;
+        Ok(Downloader { transport, token_file: self.token_file.clone() })
     }
 
     pub(super) async fn list(&self, downloader: &Downloader) -> Listing {
@@ -112,20 +113,20 @@ fn list_files(path: &Path) -> Result<Vec<PathBuf>> {
 }
 
 fn read_groups(file: &Path) -> Result<Vec<TargetGroup<String>>> {
-    let mut text = String::new();
-    std::fs::File::open(file)?.take(download::MAX_BYTES as u64 + 1).read_to_string(&mut text)?;
+    let mut bytes = Vec::new();
+    std::fs::File::open(file)?.take(download::MAX_BYTES as u64 + 1).read_to_end(&mut bytes)?;
     ensure!(
-        text.len() <= download::MAX_BYTES,
+        bytes.len() <= download::MAX_BYTES,
         "the file is larger than {} bytes",
         download::MAX_BYTES
     );
-    let text = text.trim_start_matches('\u{feff}');
+    let text = hyperverge_platform::text::decode(&bytes)?;
     // Treat an empty file as an error, because another process may be partway through writing it.
     ensure!(!text.trim().is_empty(), "the file is empty. Use [] for an empty target list");
 
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
     let groups: Option<Vec<TargetGroup<String>>> =
-        serde_saphyr::from_str_with_options(text, options)
+        serde_saphyr::from_str_with_options(&hyperverge_import::normalise_spaces(&text), options)
             .map_err(|error| anyhow!(format_yaml_error(&error)))
             .context("expected a list of groups with `targets` and `labels`")?;
     Ok(groups.unwrap_or_default())

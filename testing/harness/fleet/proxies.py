@@ -1,4 +1,4 @@
-"""Proxies for tests: nginx, tinyproxy, and a TCP relay that can be disconnected."""
+"""Proxies for tests: nginx, Apache, tinyproxy, and a TCP relay that can be disconnected."""
 
 import select
 import socket
@@ -7,11 +7,12 @@ from contextlib import suppress
 
 from harness.addresses import free_address, is_listening, split_address
 from harness.clock import wait_for
+from harness.installation import Installation
 
 from .certificates import create_certificate
 
 
-def start_tinyproxy(installation, host):
+def start_tinyproxy(installation, host, prefix=()):
     """Starts a password-protected proxy, and returns its URL and the path to its log."""
     address = free_address(host)
     log = installation.directory / "tinyproxy.log"
@@ -19,9 +20,30 @@ def start_tinyproxy(installation, host):
     config.write_text(
         f"Listen {host}\nPort {split_address(address)[1]}\nBasicAuth agent secret\nLogLevel Connect\n"
     )
-    installation.spawn(["stdbuf", "-oL", "tinyproxy", "-d", "-c", str(config)], log.name)
+    installation.spawn([*prefix, "stdbuf", "-oL", "tinyproxy", "-d", "-c", str(config)], log.name)
     wait_for("tinyproxy", lambda: is_listening(address))
     return f"http://agent:secret@{address}", log
+
+
+def start_apache(installation: Installation) -> str:
+    """Starts Apache with the default `ProxyPass`, which replaces `Host`. Returns its address."""
+    address = free_address("127.0.0.1")
+    modules = "".join(
+        f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so\n"
+        for name in ("mpm_event", "authz_core", "proxy", "proxy_http")
+    )
+    config = installation.directory / "apache.conf"
+    config.write_text(f"""{modules}
+        ServerName localhost
+        Listen {address}
+        PidFile apache.pid
+        ErrorLog apache.log
+        ProxyPass / http://{installation.address}/
+    """)
+    command = ["/usr/sbin/apache2", "-X", "-d", str(installation.directory), "-f", str(config)]
+    installation.spawn(command, "apache.log")
+    wait_for("Apache", lambda: is_listening(address))
+    return address
 
 
 def spawn_nginx(installation, name, servers, prefix=()):

@@ -10,6 +10,7 @@ mod tests;
 
 use super::download::{self, Downloader, HttpStatusError};
 use super::target::Listing;
+use crate::client::{self, Transport};
 use anyhow::{Context, Result, bail};
 use gateway::{Gateway, Gateways};
 use http_route::HttpRoute;
@@ -186,14 +187,14 @@ struct ListRequest<'a> {
 
 impl ApiClient {
     fn new(server: Url, token_file: Option<PathBuf>, ca_file: Option<&Path>) -> Result<Self> {
-        let http = match ca_file {
-            None => crate::client::http_client(server.as_str(), download::TIMEOUT)?,
-            Some(file) => {
-                let builder = crate::client::base_client_builder(download::TIMEOUT).no_proxy();
-                builder.tls_certs_only(crate::client::read_ca_certificates(file)?).build()?
+        let roots = ca_file.map(client::read_ca_certificates).transpose()?;
+        let transport = Transport::new(server.as_str(), || match &roots {
+            None => client::http_client_builder(server.as_str(), download::TIMEOUT),
+            Some(roots) => {
+                client::base_client_builder(download::TIMEOUT).tls_certs_only(roots.clone())
             }
-        };
-        Ok(Self { server, downloader: Downloader { http, token_file } })
+        })?;
+        Ok(Self { server, downloader: Downloader { transport, token_file } })
     }
 
     async fn list<S: DeserializeOwned>(
