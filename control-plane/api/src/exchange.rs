@@ -35,8 +35,10 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     ("cross-origin-resource-policy", "same-origin"),
     ("permissions-policy", "camera=(), geolocation=(), microphone=(), payment=(), usb=()"),
 ];
-/// The HSTS header, valid for two years. It is sent only if `public_url` uses HTTPS.
-const HSTS: (&str, &str) = ("strict-transport-security", "max-age=63072000; includeSubDomains");
+/// The HSTS policy, valid for two years. It is sent only if `public_url` uses HTTPS.
+const HSTS: &str = "max-age=63072000; includeSubDomains";
+/// Automatic HTTPS has no certificate for subdomains, which old links may use.
+const ACME_HSTS: &str = "max-age=63072000";
 
 /// The API's outermost middleware.
 pub(super) async fn handle_request(
@@ -74,7 +76,8 @@ pub(super) async fn handle_request(
         response = render_problem(response, &id);
         response = conditional_request.apply(response).await;
 
-        add_common_headers(response.headers_mut(), &id, api.is_https());
+        let hsts = if settings.acme.is_enabled() { ACME_HSTS } else { HSTS };
+        add_common_headers(response.headers_mut(), &id, api.is_https().then_some(hsts));
         if let Some(policy) = response.extensions_mut().remove::<PagePolicy>() {
             policy.apply(CONTENT_SECURITY_POLICY, response.headers_mut());
         }
@@ -177,8 +180,9 @@ fn is_html(headers: &HeaderMap) -> bool {
     content_type.is_some_and(|value| value.starts_with("text/html"))
 }
 
-fn add_common_headers(headers: &mut HeaderMap, id: &str, is_https: bool) {
-    for (name, value) in SECURITY_HEADERS.into_iter().chain(is_https.then_some(HSTS)) {
+fn add_common_headers(headers: &mut HeaderMap, id: &str, hsts: Option<&'static str>) {
+    let hsts_header = hsts.map(|policy| ("strict-transport-security", policy));
+    for (name, value) in SECURITY_HEADERS.into_iter().chain(hsts_header) {
         headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
     }
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));

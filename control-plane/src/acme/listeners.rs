@@ -1,6 +1,9 @@
 //! Adds the HTTPS listener, and the HTTP listener for challenges and redirects.
 //!
 //! `server.listen` keeps serving, so existing ping URLs, agents and API clients keep working.
+//!
+//! Every port accepts both TLS and plain HTTP. HSTS applies to all ports of a host, so a browser that
+//! has seen the header opens an old link to `http://host:4000` as `https://host:4000`.
 
 use super::Renewals;
 use super::resolver::Resolver;
@@ -26,7 +29,7 @@ const CHALLENGE_PATH: &str = "/.well-known/acme-challenge/";
 
 /// Returns `main`, which listens on `server.listen`, and the listeners for automatic HTTPS.
 pub(crate) async fn add_listeners(
-    mut main: Listener,
+    main: Listener,
     renewals: &Renewals,
 ) -> anyhow::Result<Vec<Listener>> {
     let settings = renewals.shared.settings();
@@ -34,27 +37,32 @@ pub(crate) async fn add_listeners(
     let plain = PlainHttp { shared: renewals.shared.clone(), resolver: renewals.resolver.clone() };
     let public_router: Router = main.router.clone().layer(Extension(PublicListener));
     let (_, tls) = watch::channel(Some(renewals.resolver.clone().acceptor()?));
+    let challenges = from_fn_with_state(renewals.resolver.clone(), respond_to_challenge);
+    let listener = |socket, router: Router, plain_router: Router| Listener {
+        socket,
+        tls: tls.clone(),
+        router: router.layer(challenges.clone()),
+        plain_router: Some(plain_router.layer(challenges.clone())),
+    };
+    let redirects = public_router.clone().layer(from_fn_with_state(plain.clone(), require_https));
 
     let mut listeners = Vec::new();
     if settings.is_server_port(&acme.https_listen) {
-        main.tls = tls;
+        listeners.push(listener(main.socket, main.router, redirects.clone()));
     } else {
         let socket = bind("acme.https_listen", &acme.https_listen).await?;
-        listeners.push(Listener { socket, tls, router: public_router.clone() });
-        main.router = main.router.layer(from_fn_with_state(plain.clone(), redirect_browsers));
+        listeners.push(listener(socket, public_router.clone(), redirects.clone()));
+        let router = main.router.layer(from_fn_with_state(plain, redirect_browsers));
+        listeners.push(listener(main.socket, router.clone(), router));
     }
 
     if !acme.http_listen.is_empty() && !settings.is_server_port(&acme.http_listen) {
         match bind("acme.http_listen", &acme.http_listen).await {
-            Ok(socket) => {
-                let router = public_router.layer(from_fn_with_state(plain, require_https));
-                listeners.push(Listener { socket, tls: watch::channel(None).1, router });
-            }
+            Ok(socket) => listeners.push(listener(socket, public_router, redirects)),
             Err(error) => warn!(%error, "continuing without redirects from HTTP"),
         }
     }
     info!(domain = acme.domain, address = acme.https_listen, "automatic HTTPS is enabled");
-    listeners.push(main);
     Ok(listeners)
 }
 
@@ -88,11 +96,6 @@ struct PlainHttp {
 }
 
 impl PlainHttp {
-    fn respond_to_challenge(&self, request: &Request) -> Option<Response> {
-        let token = request.uri().path().strip_prefix(CHALLENGE_PATH)?;
-        Some(self.resolver.key_authorization(token).ok_or(StatusCode::NOT_FOUND).into_response())
-    }
-
     /// Redirects to the same path on `domain`, if the domain has a certificate. The redirect is
     /// temporary, so that browsers forget it if automatic HTTPS is turned off.
     fn redirect(&self, request: &Request, domain: &str) -> Option<Response> {
@@ -121,7 +124,19 @@ fn host(request: &Request) -> String {
     authority.map(|host| host.host().trim_end_matches('.').to_lowercase()).unwrap_or_default()
 }
 
-/// Middleware for `acme.http_listen`. Pings and agents are served, because they don't follow
+/// Middleware for HTTP-01 challenges. They also arrive over TLS if a CDN redirects the CA to HTTPS.
+async fn respond_to_challenge(
+    State(resolver): State<Arc<Resolver>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let Some(token) = request.uri().path().strip_prefix(CHALLENGE_PATH) else {
+        return next.run(request).await;
+    };
+    resolver.key_authorization(token).ok_or(StatusCode::NOT_FOUND).into_response()
+}
+
+/// Middleware that redirects to HTTPS. Pings and agents are served, because they don't follow
 /// redirects and may have used this port through a reverse proxy.
 async fn require_https(State(plain): State<PlainHttp>, request: Request, next: Next) -> Response {
     const NO_CERTIFICATE: &str = "There is no HTTPS certificate for this hostname yet.\n";
@@ -130,8 +145,7 @@ async fn require_https(State(plain): State<PlainHttp>, request: Request, next: N
         return next.run(request).await;
     }
     plain
-        .respond_to_challenge(&request)
-        .or_else(|| plain.redirect(&request, &host(&request)))
+        .redirect(&request, &host(&request))
         .unwrap_or_else(|| (StatusCode::SERVICE_UNAVAILABLE, NO_CERTIFICATE).into_response())
 }
 
@@ -142,10 +156,6 @@ async fn redirect_browsers(
     request: Request,
     next: Next,
 ) -> Response {
-    if let Some(response) = plain.respond_to_challenge(&request) {
-        return response;
-    }
-
     let headers = request.headers();
     let should_redirect = request.method() == Method::GET
         && headers.get(ACCEPT).is_some_and(|accept| accept.as_bytes().starts_with(b"text/html"))

@@ -107,7 +107,16 @@ async fn new_order(
     let path = storage::account_path(settings);
     let stored = std::fs::read(&path).ok().and_then(|json| serde_json::from_slice(&json).ok());
     if let Some(credentials) = stored {
-        match builder().from_credentials(credentials).await?.new_order(&request).await {
+        let account = builder().from_credentials(credentials).await?;
+        // A declared replacement can be exempt from rate limits. It fails if the CA lacks ARI, or
+        // issued the certificate to another account.
+        let current = IssuedCertificate::load(&settings.acme_certificate_path(domain));
+        if let Some(id) = current.as_ref().and_then(IssuedCertificate::id)
+            && let Ok(order) = account.new_order(&NewOrder::new(&identifiers).replaces(id)).await
+        {
+            return Ok(order);
+        }
+        match account.new_order(&request).await {
             Err(AcmeError::Api(problem)) if is_account_invalid(&problem) => {}
             result => return Ok(result?),
         }

@@ -1,6 +1,7 @@
 //! Keeps a valid certificate for the console's domain and for each status page domain.
 
 use super::order::{self, OrderError};
+use super::renewal_info;
 use super::resolver::Resolver;
 use super::storage::IssuedCertificate;
 use crate::hosting::{self, HealthReport};
@@ -108,6 +109,7 @@ impl Renewals {
         let work = async {
             loop {
                 self.order_next().await;
+                self.fetch_next_renewal_info().await;
                 // Renewals continue during a database outage, which other tasks report.
                 if let Err(error) = self.sync_with_database().await {
                     debug!(error = error_chain(&error), "failed to update the certificate status");
@@ -138,6 +140,17 @@ impl Renewals {
             self.shared.set_settings(settings);
         }
         self.publish();
+    }
+
+    async fn fetch_next_renewal_info(&mut self) {
+        let now = clock::wall();
+        let due = self.domains.iter_mut().find(|domain| domain.renewal.needs_info(now));
+        let Some(domain) = due else { return };
+        let result = renewal_info::fetch(&self.shared, domain.certificate.as_ref()).await;
+        if let Err(error) = &result {
+            debug!(domain = domain.name, %error, "no renewal information is available");
+        }
+        domain.renewal.handle_info(result.ok(), now);
     }
 
     async fn sync_with_database(&mut self) -> Result<(), StoreError> {

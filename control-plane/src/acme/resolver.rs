@@ -55,11 +55,15 @@ impl Resolver {
 
 impl ResolvesServerCert for Resolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let challenge_certificate =
+            || self.challenge.borrow().as_ref().map(|response| response.certificate.clone());
         if hello.alpn().is_some_and(|protocols| protocols.eq([CHALLENGE_PROTOCOL])) {
-            return self.challenge.borrow().as_ref().map(|response| response.certificate.clone());
+            return challenge_certificate();
         }
         let certificates = self.certificates.borrow();
         let requested = hello.server_name().and_then(|name| certificates.get(name));
-        requested.or_else(|| certificates.get(&self.default_domain)).cloned()
+        let issued = requested.or_else(|| certificates.get(&self.default_domain)).cloned();
+        // During the first order, a CDN needs some certificate to fetch the HTTP-01 response.
+        issued.or_else(challenge_certificate)
     }
 }

@@ -5,6 +5,7 @@
 use crate::server::validity;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::hosting::Validity;
+use instant_acme::CertificateIdentifier;
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -14,6 +15,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use x509_parser::extensions::ParsedExtension;
 
 /// Starts the comment that records which CA issued the certificate.
 const ISSUER_PREFIX: &str = "# Issued by ";
@@ -44,6 +46,17 @@ impl IssuedCertificate {
         let provider = rustls::crypto::ring::default_provider();
         let key = Arc::new(CertifiedKey::from_der(chain, private_key, &provider).ok()?);
         Some(Self { pem, key, validity })
+    }
+
+    /// Returns the identifier under which the CA publishes renewal information.
+    pub(super) fn id(&self) -> Option<CertificateIdentifier<'static>> {
+        let (_, parsed) = x509_parser::parse_x509_certificate(self.key.cert.first()?).ok()?;
+        let issuer_key =
+            parsed.iter_extensions().find_map(|extension| match extension.parsed_extension() {
+                ParsedExtension::AuthorityKeyIdentifier(issuer) => issuer.key_identifier.as_ref(),
+                _ => None,
+            })?;
+        Some(CertificateIdentifier::new(issuer_key.0.into(), parsed.raw_serial().into()))
     }
 
     pub(super) fn is_from(&self, directory_url: &str) -> bool {

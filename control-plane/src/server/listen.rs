@@ -21,6 +21,8 @@ use tokio_util::task::TaskTracker;
 /// Delay after a failed `accept`, which avoids a busy loop when, for example, file descriptors run
 /// out.
 const ACCEPT_ERROR_BACKOFF: Duration = Duration::from_millis(100);
+/// The first byte of a TLS connection. No HTTP request starts with it.
+const TLS_HANDSHAKE_RECORD: u8 = 0x16;
 
 /// A bound socket, and what it serves.
 pub(crate) struct Listener {
@@ -28,6 +30,8 @@ pub(crate) struct Listener {
     /// The TLS configuration for new connections, or `None` for plain HTTP.
     pub(crate) tls: watch::Receiver<Option<TlsAcceptor>>,
     pub(crate) router: Router,
+    /// Serves clients that send plain HTTP to a TLS listener. If `None`, they are disconnected.
+    pub(crate) plain_router: Option<Router>,
 }
 
 /// Serves until `stop` is cancelled, then waits for in-flight requests. The listeners share one
@@ -43,7 +47,7 @@ async fn accept_connections(
     limiter: Arc<ConnectionLimiter>,
     stop: CancellationToken,
 ) {
-    let Listener { socket, tls, router } = listener;
+    let Listener { socket, tls, router, plain_router } = listener;
     let tasks = TaskTracker::new();
     loop {
         let accept_result = tokio::select! {
@@ -67,7 +71,7 @@ async fn accept_connections(
         let router = router.clone();
         let tls = tls.borrow().clone();
         let stop = stop.clone();
-        tasks.spawn(handle_connection(stream, peer, tls, router, slot, stop));
+        tasks.spawn(handle_connection(stream, peer, tls, router, plain_router.clone(), slot, stop));
     }
 
     drop(socket);
@@ -86,6 +90,7 @@ async fn handle_connection(
     peer: SocketAddr,
     tls: Option<TlsAcceptor>,
     router: Router,
+    plain_router: Option<Router>,
     slot: Arc<ConnectionSlot>,
     stop: CancellationToken,
 ) {
@@ -96,13 +101,32 @@ async fn handle_connection(
     let Some(tls) = tls else {
         return connection::serve(stream, peer, router, slot, stop).await;
     };
-    let handshake = tokio::select! {
-        () = stop.cancelled() => return,
-        () = slot.timed_out_or_evicted(HTTP_IDLE_TIMEOUT) => return debug!("TLS handshake timed out"),
-        handshake = tls.accept(stream) => handshake,
-    };
-    match handshake {
-        Ok(stream) => connection::serve(stream, peer, router, slot, stop).await,
-        Err(error) => debug!(%error, "TLS handshake failed"),
+    if let Some(plain_router) = plain_router {
+        let mut first_byte = [0];
+        let Some(Ok(_)) = wait_for_client(stream.peek(&mut first_byte), &slot, &stop).await else {
+            return;
+        };
+        if first_byte != [TLS_HANDSHAKE_RECORD] {
+            return connection::serve(stream, peer, plain_router, slot, stop).await;
+        }
+    }
+
+    match wait_for_client(tls.accept(stream), &slot, &stop).await {
+        Some(Ok(stream)) => connection::serve(stream, peer, router, slot, stop).await,
+        Some(Err(error)) => debug!(%error, "TLS handshake failed"),
+        None => debug!("TLS handshake timed out"),
+    }
+}
+
+/// Returns `None` if the connection times out or the server stops before `step` completes.
+async fn wait_for_client<T>(
+    step: impl Future<Output = T>,
+    slot: &ConnectionSlot,
+    stop: &CancellationToken,
+) -> Option<T> {
+    tokio::select! {
+        () = stop.cancelled() => None,
+        () = slot.timed_out_or_evicted(HTTP_IDLE_TIMEOUT) => None,
+        output = step => Some(output),
     }
 }

@@ -76,6 +76,11 @@ class Pebble:
             connection.request("GET", "/roots/0")
             self.tls_context.load_verify_locations(cadata=connection.getresponse().read().decode())
 
+    def directory(self) -> dict[str, object]:
+        with closing(HTTPSConnection(ACME_ADDRESS, context=self.tls_context)) as connection:
+            connection.request("GET", "/dir", headers={"user-agent": "tests"})
+            return dict(json.load(connection.getresponse()))
+
     def stop(self) -> None:
         self.process.kill()
         self.process.wait()

@@ -1,23 +1,37 @@
 """Automatic HTTPS on the default ports, against Pebble in an empty network namespace."""
 
+import json
 import os
 import signal
 import socket
 import ssl
 import subprocess
+from base64 import urlsafe_b64encode
 from http.client import HTTPConnection, HTTPResponse
 from urllib.parse import urlsplit
 
 import pytest
+from cryptography import x509
 
+from harness.addresses import is_listening
 from harness.clock import wait_for
 
 from .case import TIMEOUT, FleetCase
 from .pebble import Pebble
+from .proxies import spawn_nginx
 
 DOMAIN = "monitor.example.test"
 PAGE_DOMAIN = "status.example.test"
 CLOSED_PORT = 9
+
+
+def renewal_info_id(der: bytes) -> str:
+    """Returns a certificate's identifier according to RFC 9773."""
+    certificate = x509.load_der_x509_certificate(der)
+    issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
+    serial = certificate.serial_number
+    parts = (issuer.key_identifier or b"", serial.to_bytes(serial.bit_length() // 8 + 1, "big"))
+    return ".".join(urlsafe_b64encode(part).decode().rstrip("=") for part in parts)
 
 
 @pytest.mark.namespace
@@ -28,9 +42,9 @@ class Https(FleetCase):
         self.ca = Pebble(self.installation)
         self.control_plane.configure(self.ca.settings)
 
-    def connect(self, domain: str) -> ssl.SSLSocket:
+    def connect(self, domain: str, port: int = 443) -> ssl.SSLSocket:
         return self.ca.tls_context.wrap_socket(
-            socket.create_connection((self.host, 443), TIMEOUT), server_hostname=domain
+            socket.create_connection((self.host, port), TIMEOUT), server_hostname=domain
         )
 
     def certificate(self, domain: str = DOMAIN) -> bytes | None:
@@ -49,7 +63,7 @@ class Https(FleetCase):
         connection = HTTPConnection(self.host, parts.port or 80)
         self.addCleanup(connection.close)
         if parts.scheme == "https":
-            connection.sock = self.connect(parts.netloc)
+            connection.sock = self.connect(str(parts.hostname), parts.port or 443)
         connection.request("GET", parts.path, headers={"host": parts.netloc, "accept": "text/html"})
         return connection.getresponse()
 
@@ -57,6 +71,54 @@ class Https(FleetCase):
         self.api.create(
             "status-pages", {"name": name, "title": name, "host": domain, "published": True}
         )
+
+    def start_nginx(self, address: str, directives: str) -> None:
+        server = f"""server {{
+            listen {address} ssl;
+            ssl_certificate {self.ca.certificate}; ssl_certificate_key {self.ca.key};
+            {directives}
+        }}"""
+        spawn_nginx(self.installation, "nginx", server)
+        wait_for("nginx", lambda: is_listening(address))
+
+    def assert_old_links_open_with_hsts(self, port: int | None) -> None:
+        """HSTS makes a browser change a link's scheme, but not its port."""
+        for url in (f"https://{DOMAIN}:{port}/status/storefront", f"https://{PAGE_DOMAIN}:{port}/"):
+            response = self.get(url)
+            self.assertIn(b"storefront", response.read(), url)
+            self.assertNotIn("includeSubDomains", response.headers["strict-transport-security"])
+        console = self.get(f"https://{DOMAIN}:{port}/ui/")
+        self.assertEqual(console.getheader("location"), f"https://{DOMAIN}/ui/")
+
+    def test_certificate_is_issued_behind_a_cdn_that_only_forwards_https(self) -> None:
+        cdn = f"""
+            listen {self.host}:8080;
+            if ($scheme = http) {{ return 301 https://$host:8443$request_uri; }}
+            location / {{ proxy_pass https://{self.host}; proxy_set_header Host $host; }}"""
+        self.start_nginx(f"{self.host}:8443", cdn)
+        self.ca.start(tls_port=8443, http_port=8080)
+        self.start_control_plane({"acme.domain": DOMAIN})
+        self.wait_for_certificate()
+
+    def test_certificate_is_replaced_early_if_the_ca_suggests_it(self) -> None:
+        # This version of Pebble has no renewal information, so nginx serves it from files.
+        self.ca.start()
+        address = f"{self.host}:8443"
+        directory = self.ca.directory() | {"renewalInfo": f"https://{address}/"}
+        (self.directory / "dir").write_text(json.dumps(directory))
+        self.start_nginx(address, f"root {self.directory};")
+        self.start_control_plane(
+            {"acme.domain": DOMAIN, "acme.directory_url": f"https://{address}/dir"}
+        )
+        self.wait_for_certificate()
+        revoked = self.certificate()
+        assert revoked
+
+        with self.installation.control_plane_stopped(kill=False):
+            window = {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}
+            info_file = self.directory / renewal_info_id(revoked)
+            info_file.write_text(json.dumps({"suggestedWindow": window}))
+        wait_for("a replacement", lambda: self.certificate() not in (None, revoked))
 
     def test_enabling_https_keeps_clients_working_and_restart_reuses_certificate(self) -> None:
         self.ca.start(http_port=CLOSED_PORT)
@@ -94,6 +156,7 @@ class Https(FleetCase):
         self.add_page("storefront", PAGE_DOMAIN)
         self.wait_for_certificate(PAGE_DOMAIN)
         wait_for("the page", lambda: b"storefront" in self.get(f"https://{PAGE_DOMAIN}/").read())
+        self.assert_old_links_open_with_hsts(urlsplit(old_ping_url).port)
         self.wait_for_new_result(monitor_id, 20, "results after the switch")
         self.assertEqual(self.ca.order_count(), 2)
 

@@ -8,14 +8,18 @@ use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_utc;
 
 /// Delays after consecutive failures, in seconds. The last delay repeats. Let's Encrypt allows five
-/// failed validations per domain and hour.
-const RETRY_DELAYS: [i64; 5] = [2, 60, 300, 900, 3_600];
+/// failed validations per domain and hour, and asks clients to back off to one attempt a day.
+const RETRY_DELAYS: [i64; 10] = [2, 60, 300, 900, 3_600, 3_600, 7_200, 14_400, 28_800, 86_400];
 /// The longest delay while the CA is unreachable, which doesn't count towards its rate limits.
 const MAX_RECONNECT_DELAY: TimeDelta = TimeDelta::from_mins(1);
 /// Orders alternate between two challenge types, so a single failure is normal behind a firewall.
 const FAILURES_BEFORE_ALERT: usize = 2;
 /// How long a renewal may fail without an alert, because CAs have brief outages.
 const MAX_ALERT_DELAY: TimeDelta = TimeDelta::from_hours(1);
+/// How often to request renewal information, unless the CA specifies an interval.
+const DEFAULT_INFO_INTERVAL: TimeDelta = TimeDelta::from_hours(6);
+const MIN_INFO_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
+const MAX_INFO_INTERVAL: TimeDelta = TimeDelta::from_days(1);
 
 /// The state of a certificate that this process serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,12 +63,24 @@ pub struct OrderFailure {
     pub reached_ca: bool,
 }
 
+/// The CA's advice on when to renew a certificate (ARI, RFC 9773).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RenewalInfo {
+    /// A random time in the suggested window, which is in the past for a revoked certificate.
+    pub renew_at: Timestamp,
+    pub retry_after: Option<TimeDelta>,
+}
+
 /// The renewal state of one domain.
 #[derive(Debug, Clone, Default)]
 pub struct Renewal {
     validity: Option<Validity>,
     /// The earliest time for the next order.
     retry_at: Option<Timestamp>,
+    /// The renewal time that the CA suggests. It can only bring the renewal forward.
+    suggested_at: Option<Timestamp>,
+    /// The earliest time for the next request for renewal information.
+    info_due_at: Option<Timestamp>,
     failures: usize,
     /// The failures that count towards the CA's rate limits.
     rejections: usize,
@@ -83,7 +99,28 @@ impl Renewal {
     }
 
     pub fn is_due(&self, now: Timestamp) -> bool {
-        self.retry_at.or(self.validity.map(Validity::renew_at)).is_none_or(|due| due <= now)
+        let renew_at = self.validity.map(|validity| self.renew_at(validity));
+        self.retry_at.or(renew_at).is_none_or(|due| due <= now)
+    }
+
+    fn renew_at(&self, validity: Validity) -> Timestamp {
+        validity.renew_at().min(self.suggested_at.unwrap_or(validity.not_after))
+    }
+
+    /// Returns `true` if it is time to request renewal information, and no order is pending.
+    pub fn needs_info(&self, now: Timestamp) -> bool {
+        self.retry_at.is_none()
+            && !self.is_due(now)
+            && self.info_due_at.is_none_or(|due| due <= now)
+    }
+
+    /// Records the CA's renewal information. `None` keeps the current schedule.
+    pub fn handle_info(&mut self, info: Option<RenewalInfo>, now: Timestamp) {
+        let interval = info.and_then(|info| info.retry_after).unwrap_or(DEFAULT_INFO_INTERVAL);
+        self.info_due_at = Some(now + interval.clamp(MIN_INFO_INTERVAL, MAX_INFO_INTERVAL));
+        if let Some(info) = info {
+            self.suggested_at = Some(info.renew_at.max(now));
+        }
     }
 
     pub fn has_failed(&self) -> bool {
@@ -91,7 +128,9 @@ impl Renewal {
     }
 
     pub fn handle_issued(&mut self, validity: Validity, now: Timestamp) {
-        *self = Self::new(Some(validity));
+        // If the CA wants every certificate replaced immediately, don't order them in a loop.
+        let info_due_at = self.suggested_at.is_some().then_some(now + DEFAULT_INFO_INTERVAL);
+        *self = Self { info_due_at, ..Self::new(Some(validity)) };
         // With a wrong clock, every new certificate looks old. Don't order them in a loop.
         if self.is_due(now) {
             self.retry_at = Some(now + validity.lifetime() / 10);
@@ -133,8 +172,9 @@ impl Renewal {
             return Some(Health::Failing { cause: "certificate_not_issued", summary, stage: 0 });
         };
 
-        let alert_at = validity.renew_at() + (validity.lifetime() / 24).min(MAX_ALERT_DELAY);
-        if (validity.renew_at()..alert_at).contains(&now) {
+        let renew_at = self.renew_at(validity);
+        let alert_at = renew_at + (validity.lifetime() / 24).min(MAX_ALERT_DELAY);
+        if (renew_at..alert_at).contains(&now) {
             return None;
         }
         let verb = if now < validity.not_after { "expires" } else { "expired" };
@@ -188,6 +228,33 @@ mod tests {
             }
         }
         assert_eq!(renewal.failures, 5);
+    }
+
+    #[test]
+    fn lasting_rejection_is_retried_once_a_day() {
+        let mut renewal = Renewal::default();
+        for now in (0..50 * 86_400).step_by(60).map(Timestamp::from_secs) {
+            if renewal.is_due(now) {
+                renewal.handle_failure(rejection(), now);
+            }
+        }
+        assert!((50..=60).contains(&renewal.failures), "{} orders", renewal.failures);
+    }
+
+    #[test]
+    fn renewal_info_only_brings_renewal_forward() {
+        for (suggested_day, due_day) in [(20, 20), (89, 60)] {
+            let mut renewal = Renewal::new(Some(ninety_days()));
+            let info = RenewalInfo { renew_at: day(suggested_day), retry_after: None };
+            renewal.handle_info(Some(info), day(1));
+            assert!(!renewal.needs_info(day(1)) && renewal.needs_info(day(2)));
+
+            renewal.handle_info(None, day(2));
+            assert!(!renewal.is_due(day(due_day - 1)) && renewal.is_due(day(due_day)));
+
+            renewal.handle_issued(Validity { not_before: day(60), not_after: day(150) }, day(60));
+            assert!(!renewal.needs_info(day(60)) && !renewal.is_due(day(61)));
+        }
     }
 
     #[test]

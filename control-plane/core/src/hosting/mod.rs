@@ -5,5 +5,5 @@ mod certificate;
 mod restore;
 
 pub use backup::{BackupSchedule, database_reserve_bytes};
-pub use certificate::{CertificateStatus, OrderFailure, Renewal, Validity};
+pub use certificate::{CertificateStatus, OrderFailure, Renewal, RenewalInfo, Validity};
 pub use restore::next_revision;
