@@ -1,17 +1,22 @@
-//! Determines the client's IP address, for rate limiting and sign-in throttling.
+//! Determines the client's IP address, for rate limiting and sign-in throttling, and the host
+//! that the client requested.
 
 use super::Api;
-use axum::extract::{ConnectInfo, FromRequestParts};
+use axum::extract::{ConnectInfo, FromRequestParts, Request};
 use http::HeaderMap;
-use http::header::{AsHeaderName, FORWARDED};
+use http::header::{AsHeaderName, FORWARDED, HOST};
 use http::request::Parts;
 use hyperverge_control_base::settings::ServerSettings;
-use hyperverge_control_core::client_address::{Network, ProxyHeaders, client_address};
+use hyperverge_control_core::client_address::{
+    Network, ProxyHeaders, client_address, forwarded_hosts,
+};
 use hyperverge_logging::warn;
+use hyperverge_protocol::egress::Cidr;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Once;
 
 const X_FORWARDED_FOR: &str = "x-forwarded-for";
+const X_FORWARDED_HOST: &str = "x-forwarded-host";
 
 /// Extractor for the client's network. Behind a trusted proxy, it is taken from the forwarding
 /// headers.
@@ -56,10 +61,27 @@ pub fn resolve_client_ip(peer: IpAddr, headers: &HeaderMap, settings: &ServerSet
         forwarded: header_values(headers, FORWARDED),
         x_forwarded_for: header_values(headers, X_FORWARDED_FOR),
     };
-    // Parse errors can be ignored, because the entries were validated when the settings were
-    // loaded.
-    let proxies = settings.trusted_proxies.iter().filter_map(|entry| entry.parse().ok());
-    client_address(peer, &headers, &proxies.collect::<Vec<_>>())
+    client_address(peer, &headers, &trusted_proxies(settings).collect::<Vec<_>>())
+}
+
+/// Returns the request's own host, followed by the hosts that a trusted proxy reports.
+pub(super) fn requested_hosts(request: &Request, settings: &ServerSettings) -> Vec<String> {
+    let headers = request.headers();
+    let mut hosts = header_values(headers, HOST);
+    hosts.extend(request.uri().host().map(str::to_owned));
+
+    if let Some(ConnectInfo(peer)) = request.extensions().get::<ConnectInfo<SocketAddr>>()
+        && trusted_proxies(settings).any(|network| network.contains(peer.ip().to_canonical()))
+    {
+        let forwarded = header_values(headers, FORWARDED);
+        hosts.extend(forwarded_hosts(&forwarded, &header_values(headers, X_FORWARDED_HOST)));
+    }
+    hosts
+}
+
+/// Ignores parse errors, because the entries were validated when the settings were loaded.
+fn trusted_proxies(settings: &ServerSettings) -> impl Iterator<Item = Cidr> {
+    settings.trusted_proxies.iter().filter_map(|entry| entry.parse().ok())
 }
 
 /// Returns `true` if the request has been forwarded by a proxy.

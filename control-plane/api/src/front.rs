@@ -6,6 +6,7 @@
 //! secret.
 
 use super::base_path::handle_base_path;
+use super::client::requested_hosts;
 use crate::limits::MIN_COMPRESSION_BYTES;
 use axum::Router;
 use axum::body::Body;
@@ -27,12 +28,11 @@ use tower_http::normalize_path::NormalizePath;
 pub fn with_outer_middleware(router: Router, shared: &Arc<Shared>) -> Router {
     let state = shared.clone();
     let shared = shared.clone();
-    let router = router.map_request(move |request| {
-        rewrite_for_custom_domain(
-            &shared.status_pages,
-            &shared.settings().server,
-            remove_original_uri(request),
-        )
+    let router = router.map_request(move |request: Request| {
+        let settings = shared.settings();
+        let hosts = requested_hosts(&request, &settings.server);
+        let request = remove_original_uri(request);
+        rewrite_for_custom_domain(&shared.status_pages, &settings.server, &hosts, request)
     });
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))

@@ -15,6 +15,18 @@ pub(super) fn parse_forwarded(lines: &[String]) -> Vec<Hop> {
     elements.map(str::trim).filter(|element| !element.is_empty()).map(parse_element).collect()
 }
 
+/// Returns every host in the `Forwarded` and `X-Forwarded-Host` values, nearest proxy first.
+///
+/// Quotes don't group entries here, so that a client can't hide the host that a proxy appends.
+pub fn forwarded_hosts(forwarded: &[String], x_forwarded_host: &[String]) -> Vec<String> {
+    let pairs = forwarded.iter().flat_map(|line| line.split([',', ';']));
+    let parameters = pairs
+        .filter_map(|pair| pair.split_once('='))
+        .filter_map(|(name, value)| name.trim().eq_ignore_ascii_case("host").then_some(value));
+    let hosts = parameters.chain(x_forwarded_host.iter().flat_map(|line| line.split(',')));
+    hosts.rev().map(|host| host.trim().trim_matches('"').to_owned()).collect()
+}
+
 /// Returns the address in an element's `for=` parameter.
 ///
 /// Any malformed pair invalidates the whole element, so that a client can't use an unclosed quote

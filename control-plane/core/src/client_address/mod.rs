@@ -14,6 +14,7 @@
 mod header;
 mod network;
 
+pub use header::forwarded_hosts;
 pub use network::Network;
 
 use hyperverge_protocol::egress::Cidr;

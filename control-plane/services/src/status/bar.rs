@@ -50,7 +50,7 @@ pub(super) fn render(status: &PageSnapshot, component: &ComponentStatus) -> Mark
             span class="wide" { (HISTORY_DAYS) " days ago" }
             span class="narrow" { (HISTORY_DAYS / 2) " days ago" }
             span { b { (uptime) } " uptime in the last " (period) }
-            span { "Today" }
+            span { "Today (UTC)" }
         }
     }
 }
@@ -70,7 +70,7 @@ fn render_day(index: usize, day: &DailyUptime) -> Markup {
         let height = (HEIGHT * (MIN_HEIGHT_RATIO + (1.0 - MIN_HEIGHT_RATIO) * ratio)).round();
         html! {
             rect class=(kind) x=(index * DAY_WIDTH) y=(HEIGHT - height) width=(DAY_WIDTH) height=(height) {
-                title { (utc(day.starts_at.as_millis()).strftime("%-d %b")) ": " (label) }
+                title { (utc(day.starts_at.as_millis()).strftime("%-d %b")) " (UTC): " (label) }
             }
         }
     };
@@ -83,6 +83,18 @@ fn render_day(index: usize, day: &DailyUptime) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use hyperverge_control_core::time::Timestamp;
+
+    #[test]
+    fn day_tooltip_states_its_time_zone() {
+        let day = DailyUptime {
+            starts_at: Timestamp::UNIX_EPOCH,
+            is_unknown: false,
+            down_fraction: 0.5,
+            degraded_fraction: 0.0,
+        };
+        assert!(render_day(0, &day).into_string().contains("1 Jan (UTC): 50"));
+    }
 
     #[test]
     fn uptime_period_reflects_the_available_history() {

@@ -16,7 +16,6 @@
 use super::PageCache;
 use axum::extract::Request;
 use http::Uri;
-use http::header::HOST;
 use http::uri::PathAndQuery;
 use hyperverge_control_base::settings::ServerSettings;
 use std::collections::BTreeMap;
@@ -60,20 +59,20 @@ impl CustomDomains {
 }
 
 /// Rewrites the URI of a request for a custom domain, so that it is routed to the status page.
+///
+/// A match with any of `requested_hosts` is enough, so that a visitor can't reach the console by
+/// adding a host to a forwarding header.
 pub fn rewrite_for_custom_domain(
     cache: &PageCache,
     settings: &ServerSettings,
+    requested_hosts: &[String],
     mut request: Request,
 ) -> Request {
-    let hosts = cache.custom_domains();
-    if hosts.pages.is_empty() {
-        return request;
-    }
-
-    let host_header = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-    let authority = host_header.or(request.uri().host()).unwrap_or_default();
-    let host = authority.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
-    let page = hosts.find(&host, settings);
+    let domains = cache.custom_domains();
+    let page = requested_hosts.iter().find_map(|authority| {
+        let host = authority.split(':').next()?.trim_end_matches('.').to_lowercase();
+        domains.find(&host, settings)
+    });
     let path = request.uri().path();
     let Some(path) =
         page.and_then(|(names, mode)| rewrite_path(path, page_name_for_path(path, names)?, mode))

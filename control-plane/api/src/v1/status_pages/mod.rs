@@ -80,8 +80,10 @@ async fn preview(
     body: JsonBody,
 ) -> Result<Json<PreviewView>, Problem> {
     let draft = KIND.parse::<CreateStatusPage>(&body)?.draft;
+    let password_problem = password::validate_preview(&draft.value);
     let page: StatusPage = draft.into_result(Vec::new()).map_err(Problem::invalid)?.into();
-    let problems = page.validate();
+    let mut problems = page.validate();
+    problems.extend(password_problem);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

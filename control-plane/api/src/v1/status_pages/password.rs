@@ -11,6 +11,7 @@ use hyperverge_control_core::status_page::{PagePassword, PasswordChange};
 use hyperverge_control_services::auth::password;
 use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::problem::FieldProblem;
 
 /// Returns the password that the page should have, and adds any errors to `draft`.
 ///
@@ -27,20 +28,34 @@ pub(super) async fn resolve(
     let plaintext = if is_guess { None } else { draft.value.password.take() };
     let should_remove = draft.value.remove_password == Some(true);
 
-    let change =
-        PasswordChange::from_request(plaintext.as_deref(), should_remove, stored.is_some());
-    match (change, plaintext) {
-        (Ok(PasswordChange::Remove), _) => return Ok(None),
-        (Ok(PasswordChange::Set), Some(plaintext)) => {
-            match (password::validate(&plaintext), prepared_hash) {
-                (Ok(()), Some(hash)) => return Ok(Some(hash.clone())),
-                (Ok(()), None) => return hash(ctx.api, plaintext, stored).await.map(Some),
-                (Err(problem), _) => draft.problems.push(problem),
-            }
+    match (parse_change(plaintext.as_deref(), should_remove, stored.is_some()), plaintext) {
+        (Ok(PasswordChange::Remove), _) => Ok(None),
+        (Ok(PasswordChange::Set), Some(plaintext)) => match prepared_hash {
+            Some(hash) => Ok(Some(hash.clone())),
+            None => hash(ctx.api, plaintext, stored).await.map(Some),
+        },
+        (change, _) => {
+            draft.problems.extend(change.err());
+            Ok(stored.cloned())
         }
-        (change, _) => draft.problems.extend(change.err()),
     }
-    Ok(stored.cloned())
+}
+
+/// Validates the password fields of a preview, which may show a page that is already protected.
+pub(super) fn validate_preview(request: &CreateStatusPage) -> Option<FieldProblem> {
+    parse_change(request.password.as_deref(), request.remove_password == Some(true), true).err()
+}
+
+fn parse_change(
+    plaintext: Option<&str>,
+    should_remove: bool,
+    is_protected: bool,
+) -> Result<PasswordChange, FieldProblem> {
+    let change = PasswordChange::from_request(plaintext, should_remove, is_protected)?;
+    if change == PasswordChange::Set {
+        password::validate(plaintext.unwrap_or_default())?;
+    }
+    Ok(change)
 }
 
 /// Hashes the request's password, if it has a valid one, without holding a transaction.
