@@ -127,7 +127,7 @@ pub struct AppliedChange {
     pub changes: Changes,
     /// The validation errors that caused the resource to be rejected.
     pub errors: Vec<FieldProblem>,
-    /// Warnings about a resource deleted by `prune`: it is still in use, or was defined in a file
+    /// Warnings about a restricted secret or pruned resource: it is still in use, or was in a file
     /// outside `paths`. Omitted if there are none, or once the response exceeds 32 MiB.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]

@@ -11,6 +11,7 @@ use crate::{from_row, params, spec_cache};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::evaluation::is_same_check;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::secrets::redact;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::FleetMonitor;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -334,11 +335,15 @@ pub async fn replace(
     const SET_TARGET_REVISION: &str =
         "UPDATE monitors SET target_revision = $3 WHERE organisation_id = $1 AND id = $2";
 
-    // Redact before comparing, because the stored specification is redacted too.
-    let redacted_spec = hyperverge_control_core::secrets::redact(spec);
+    // Redact before comparing, because a new key isn't a new target. The stored specification may
+    // have been redacted by another release's rules.
+    let has_same_target = |stored: Monitor| {
+        let stored_spec = stored.decrypt_spec(keys, organisation).unwrap_or(stored.spec);
+        redact(&stored_spec).has_same_target(&redact(spec))
+    };
     if get(tx, organisation, id)
         .await?
-        .is_some_and(|stored_monitor| !stored_monitor.spec.has_same_target(&redacted_spec))
+        .is_some_and(|stored_monitor| !has_same_target(stored_monitor))
     {
         tx.execute(SET_TARGET_REVISION, params![organisation, id, revision]).await?;
         let series = super::series::list_for_monitor(tx, organisation, id, None).await?;

@@ -42,11 +42,15 @@ pub(super) async fn encode(
     };
     let encrypted = encrypt_if_secret(spec)?;
     let host = super::monitor_hosts::column_value(&redacted_spec);
-    if named::monitor_references(spec).is_empty() {
+    let secrets = if named::monitor_references(spec).is_empty() {
+        named::NamedSecrets::new()
+    } else {
+        uses::decrypt_secrets(tx, keys, organisation, monitor).await?
+    };
+    if secrets.is_empty() {
         return Ok(EncodedSpec { redacted, resolved: encrypted.clone(), encrypted, host });
     }
 
-    let secrets = uses::decrypt_secrets(tx, keys, organisation, monitor).await?;
     let resolved_spec = named::substitute_monitor_secrets(spec, &secrets)
         .map_err(|problems| spec_column_error(std::io::Error::other(format!("{problems:?}"))))?;
     Ok(EncodedSpec { redacted, encrypted, resolved: encrypt_if_secret(&resolved_spec)?, host })

@@ -1,7 +1,7 @@
 // Forms to create, rotate and edit a secret.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { api, byId } from "../api/client";
+import { answer, api, byId } from "../api/client";
 import type { Secret } from "../api/types";
 import {
   EMPTY_DRAFT,
@@ -18,8 +18,8 @@ interface SecretFormProps {
   submitLabel: string;
   /** The fields that show their own errors. */
   inlineErrorFields: string[];
-  onSubmit: (draft: SecretDraft) => Promise<unknown>;
-  onSaved: () => void;
+  onSubmit: (draft: SecretDraft) => Promise<{ data?: Secret }>;
+  onSaved: (saved: Secret) => void;
   cancel?: () => void;
   children: (fieldProps: DraftProps) => ComponentChildren;
 }
@@ -36,7 +36,7 @@ function SecretForm({
   const [draft, setDraft] = useState(initial);
   return (
     <Form
-      send={() => onSubmit(draft).then(onSaved)}
+      send={() => answer(onSubmit(draft)).then(onSaved)}
       submit={submitLabel}
       cancel={cancel}
       shown={[...inlineErrorFields, draft.isManaged ? "source" : "value"]}
@@ -91,7 +91,7 @@ export function NewSecretForm({ onAdded }: { onAdded: () => void }): JSX.Element
 
 interface EditProps {
   secret: Secret;
-  onSaved: () => void;
+  onSaved: (saved: Secret) => void;
   cancel: () => void;
 }
 

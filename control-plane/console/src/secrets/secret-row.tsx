@@ -25,17 +25,21 @@ interface SecretRowProps {
 export function SecretRow({ secret, me, reload }: SecretRowProps): JSX.Element {
   const [openForm, setOpenForm] = useState<"rotate" | "change" | null>(null);
   const [status, setStatus] = useState("");
+  const [warnings, setWarnings] = useState<readonly string[]>([]);
 
   const toggleForm = (form: "rotate" | "change") => (): void => {
     setStatus("");
     setOpenForm(openForm === form ? null : form);
   };
 
-  const closeWithMessage = (message: string) => (): void => {
-    setOpenForm(null);
-    setStatus(message);
-    reload();
-  };
+  const closeWithMessage =
+    (message: string) =>
+    (saved: Secret): void => {
+      setWarnings(saved.warnings ?? []);
+      setOpenForm(null);
+      setStatus(message);
+      reload();
+    };
 
   const copyReference = async (): Promise<void> => {
     await copyToClipboard(secretReference(secret.name));
@@ -57,6 +61,11 @@ export function SecretRow({ secret, me, reload }: SecretRowProps): JSX.Element {
         <RefreshError secret={secret} />
         <SecretDetails secret={secret} />
         <span role="status">{status}</span>
+        {warnings.map((warning) => (
+          <p key={warning} role="alert" class="hint caution message">
+            {warning}
+          </p>
+        ))}
       </div>
       <div class="inline">
         <Action class="button small" act={copyReference}>

@@ -22,4 +22,10 @@ impl Caller {
     pub fn can_edit(&self) -> bool {
         self.role >= Role::Editor || self.is_team_editor
     }
+
+    /// Returns `true` if a write may include changes that need an admin. This doesn't authorise the
+    /// write itself. Viewers qualify because they can only preview files that somebody else applies.
+    pub fn can_stage_admin_changes(&self) -> bool {
+        self.role >= Role::Admin || !self.can_edit()
+    }
 }

@@ -9,6 +9,7 @@
 //! unchanged. A stored secret is only restored if its [`destination`] is the same. References to
 //! [`named`] secrets are not redacted.
 
+mod codes;
 mod destination;
 mod dialogue;
 pub mod named;
@@ -57,7 +58,7 @@ pub fn redact_steps(steps: &mut [FlowStep]) {
 
 /// Redacts the secrets in a target URL, so that it can be shown in messages.
 pub fn redact_target(target: &str) -> String {
-    redact_spans(target, &FieldFormat::Url.secret_spans(target))
+    redact_spans(target, &codes::request_secret_spans(FieldFormat::Url, target))
 }
 
 /// Replaces the redaction markers in `new_spec` with the secrets from `stored_spec`.
@@ -96,7 +97,10 @@ pub fn restore(
         );
     }
 
-    if let Some(field) = destination::first_changed_field(&restored_spec, stored_spec) {
+    // Older revisions and exports also have markers for values that aren't secret.
+    if let Some(field) = destination::first_changed_field(&restored_spec, stored_spec)
+        && redact(stored_spec) != *stored_spec
+    {
         let message = format!(
             "must be re-entered, because changing {field} affects where or how the secret is sent"
         );

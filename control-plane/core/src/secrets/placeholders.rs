@@ -4,7 +4,7 @@
 //! placeholder could be a key, so the whole value is then treated as secret.
 
 use super::span::redact_spans;
-use super::{FieldFormat, named, names};
+use super::{FieldFormat, codes, named, names};
 use hyperverge_protocol::placeholders::{self, split_template};
 use hyperverge_protocol::probes::flow::FlowStep;
 use std::collections::BTreeSet;
@@ -45,7 +45,7 @@ impl KnownPlaceholders {
     pub(super) fn redact(&self, format: FieldFormat, text: &str) -> String {
         let is_known =
             |name: &str| placeholders::is_built_in(name) || self.extracted_names.contains(name);
-        let mut spans = format.secret_spans(text);
+        let mut spans = codes::request_secret_spans(format, text);
         spans.retain(|span| {
             let mut value = text[span.range.clone()].trim_matches(['"', '\'', '\\']).to_owned();
             // An unquoted value, as in `{"key": {{unix}}}`, ends before the closing braces.

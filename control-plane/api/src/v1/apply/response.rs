@@ -106,6 +106,25 @@ impl ResponseBuilder {
         })
     }
 
+    /// Adds warnings to the change that was recorded for the resource at `index`.
+    pub(super) fn add_warnings(
+        &mut self,
+        index: usize,
+        warnings: Vec<String>,
+    ) -> Result<(), Problem> {
+        if warnings.is_empty() || self.items_bytes >= MAX_APPLY_DIFF_BYTES {
+            return Ok(());
+        }
+        let recorded = self.items.iter().enumerate().find_map(|(position, json)| {
+            let item: AppliedChange = serde_json::from_str(json.get()).ok()?;
+            (item.index == Some(index)).then_some((position, item))
+        });
+        if let Some((position, item)) = recorded {
+            self.items[position] = self.serialise(&AppliedChange { warnings, ..item })?;
+        }
+        Ok(())
+    }
+
     pub(super) fn add_rejected(
         &mut self,
         index: usize,

@@ -4,7 +4,7 @@ use crate::v1::secrets::{ResolvedSecrets, load_referenced_secrets};
 use crate::{Api, Problem};
 use hyperverge_control_base::spec_validation;
 use hyperverge_control_core::ids::{MonitorId, SecretId};
-use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::named::{
     NamedSecrets, admin_required_error, monitor_references, substitute_monitor_secrets,
 };
@@ -44,7 +44,7 @@ pub(super) async fn resolve_with_overrides(
     let previous_references = stored_monitor.map(|(id, spec)| (id, monitor_references(spec)));
     let (overridden_references, stored_references) =
         monitor_references(spec).into_iter().partition(|(_, name)| overrides.contains_key(name));
-    let ResolvedSecrets { ids, mut secrets, problems } = load_referenced_secrets(
+    let ResolvedSecrets { ids, mut secrets, problems, has_unread_value } = load_referenced_secrets(
         tx,
         &api.shared.keys,
         caller,
@@ -61,15 +61,15 @@ pub(super) async fn resolve_with_overrides(
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
-    if secrets.is_empty() {
-        return Ok(ResolvedSpec { spec: spec.clone(), secret_ids: ids });
+    if secrets.is_empty() || has_unread_value {
+        return Ok(ResolvedSpec { spec: spec.clone(), secret_ids: Vec::new() });
     }
 
     let resolved_spec = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
     let permission_error =
         admin_required_error(spec, stored_monitor.map(|(_, spec)| spec), &secrets);
     if let Some(problem) = permission_error
-        && caller.role < Role::Admin
+        && !caller.can_stage_admin_changes()
     {
         return Err(Problem::forbidden_field(problem));
     }

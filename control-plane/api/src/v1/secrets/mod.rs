@@ -2,10 +2,12 @@
 
 mod ephemeral;
 mod references;
+mod sharing;
 mod write;
 
 pub(super) use ephemeral::resolve_ephemeral_secrets;
 pub(super) use references::{ResolvedSecrets, load_referenced_secrets};
+pub(super) use sharing::remaining_use_warnings;
 pub(super) use write::propagate_changes;
 
 use crate::caller::require_role;
@@ -20,6 +22,9 @@ use hyperverge_control_services::secrets::{SecretManagers, SourceValues};
 use hyperverge_control_store::named_secrets::{self, StoredSecret, uses};
 use hyperverge_control_store::{StoreError, Tx, names};
 use utoipa_axum::router::OpenApiRouter;
+
+/// Maximum number of monitors and channels that an error or warning lists.
+const MAX_NAMES_IN_MESSAGE: u8 = 5;
 
 pub(super) const KIND: Kind = Kind {
     schemas: Some(Schemas { response: "Secret", request: "NewNamedSecret", patch: "SecretChange" }),
@@ -96,7 +101,9 @@ impl Resource for types::Secret {
 
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
         // Editors can reach this through `apply`.
-        require_role(ctx.caller, KIND.create_role)?;
+        if !ctx.caller.can_stage_admin_changes() {
+            require_role(ctx.caller, KIND.create_role)?;
+        }
         require_unused(ctx.tx, ctx.organisation, row.id, "deleted").await?;
         named_secrets::delete(ctx.tx, ctx.organisation, row.id).await?;
         Ok(true)
@@ -153,8 +160,7 @@ async fn require_unused(
     id: SecretId,
     action: &str,
 ) -> Result<(), Problem> {
-    const MAX_NAMES_IN_ERROR: i64 = 5;
-    let owners = uses::list_owners(tx, organisation, id, MAX_NAMES_IN_ERROR).await?;
+    let owners = uses::list_owners(tx, organisation, id, MAX_NAMES_IN_MESSAGE.into()).await?;
     let names: Vec<String> =
         owners.iter().map(|owner| format!("{} {}", owner.kind, owner.name)).collect();
     if names.is_empty() {

@@ -22,6 +22,8 @@ pub(in crate::v1) struct ResolvedSecrets {
     pub(in crate::v1) ids: Vec<SecretId>,
     pub(in crate::v1) secrets: NamedSecrets,
     pub(in crate::v1) problems: Vec<FieldProblem>,
+    /// Whether a secret has no value, because a viewer's preview doesn't read from secret managers.
+    pub(in crate::v1) has_unread_value: bool,
 }
 
 /// Loads the secrets named in `references`, provided that the caller's teams may use them.
@@ -72,6 +74,10 @@ pub(in crate::v1) async fn load_referenced_secrets(
             None => None,
         };
 
+        if !caller.can_edit() && row.as_ref().is_some_and(|row| row.sealed_value.is_empty()) {
+            resolved_secrets.has_unread_value = true;
+            continue;
+        }
         match row.map(|row| (row.id, row.decrypt(keys, organisation))) {
             _ if resolved_secrets.ids.len() == MAX_SECRETS_PER_RESOURCE => {
                 add_error(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets"))

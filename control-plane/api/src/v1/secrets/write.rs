@@ -1,6 +1,6 @@
 //! Validates and stores secrets.
 
-use super::{fetch_external_values, require_unused};
+use super::{fetch_external_values, remaining_use_warnings, require_unused};
 use crate::input::JsonBody;
 use crate::resource::table::{self, TableResource};
 use crate::resource::{Context, Input, ResourceRequest, Saved, SourceFilter, Stored, Writable};
@@ -8,7 +8,6 @@ use crate::{Problem, limits, teams};
 use hyperverge_api_types as types;
 use hyperverge_api_types::NewNamedSecret;
 use hyperverge_control_core::ids::SecretId;
-use hyperverge_control_core::people::Role;
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::secrets::named::{
     INVALID_NAME_MESSAGE, is_valid_name, normalise_hosts, normalise_value,
@@ -39,7 +38,7 @@ impl Writable for types::Secret {
         old_row: Option<Self::Row>,
         input: Input<'_, Self>,
     ) -> Result<Stored<Self::Row>, Problem> {
-        let is_admin = ctx.caller.role >= Role::Admin;
+        let is_admin = ctx.caller.can_stage_admin_changes();
         let forbidden = || {
             Problem::forbidden(
                 "only admins can create a secret or change its name, hosts, source or team",
@@ -74,8 +73,9 @@ impl Writable for types::Secret {
         ctx: &mut Context<'_>,
         saved: &mut Saved<Self>,
     ) -> Result<Vec<String>, Problem> {
-        propagate_changes(ctx, SecretId::from_uuid(saved.view.id), &saved.changes).await?;
-        Ok(Vec::new())
+        let id = SecretId::from_uuid(saved.view.id);
+        propagate_changes(ctx, id, &saved.changes).await?;
+        remaining_use_warnings(ctx, id, &saved.changes).await
     }
 }
 
@@ -156,7 +156,7 @@ fn apply_request(
         Ok(hosts) => row.hosts = hosts,
         Err(errors) => problems.extend(errors),
     }
-    match resolve_new_value(&mut row, request, values, now) {
+    match resolve_new_value(&mut row, request, values, ctx) {
         Ok(Some(value)) => drop(row.set_value(&api.shared.keys, organisation, &value, now)),
         Ok(None) => {}
         Err(problem) => problems.push(problem),
@@ -169,7 +169,7 @@ fn resolve_new_value(
     row: &mut StoredSecret,
     request: &NewNamedSecret,
     values: Option<&SourceValues>,
-    now: Timestamp,
+    ctx: &Context<'_>,
 ) -> Result<Option<String>, FieldProblem> {
     let source = request.source.as_deref().map(str::parse::<SecretSource>);
     let source =
@@ -178,14 +178,15 @@ fn resolve_new_value(
     let source_changed = source_text != row.source;
     if source_changed {
         (row.refreshed_at, row.failing_since, row.failure) =
-            (source_text.as_ref().map(|_| now), None, None);
+            (source_text.as_ref().map(|_| ctx.now), None, None);
         row.source = source_text;
     }
 
     let field_error = |field, message: &str| FieldProblem::new(field, message);
     match (source, request.value.as_deref().filter(|value| *value != MARKER)) {
         (Some(_), Some(_)) => Err(field_error("value", "must be omitted when `source` is set")),
-        (Some(source), None) if source_changed => {
+        // A viewer's preview doesn't read from secret managers.
+        (Some(source), None) if source_changed && ctx.caller.can_edit() => {
             match values.and_then(|values| values.get(&source)) {
                 Some(Ok(value)) => Ok(Some(value.clone())),
                 Some(Err(error)) => Err(field_error("source", &format!("cannot be read: {error}"))),

@@ -3,8 +3,9 @@
 use super::{ChannelConfig, SecretText};
 use crate::secrets::FieldFormat;
 use crate::secrets::named::{
-    DUMMY_VALUE, NamedSecrets, SubstitutionSize, fields_with_references, invalid_value_error,
-    is_reference, referenced_names, substitute, substitute_url, unsupported_reference_error,
+    DUMMY_VALUE, NamedSecret, NamedSecrets, SubstitutionSize, fields_with_references,
+    invalid_value_error, is_reference, referenced_names, substitute, substitute_url,
+    unsupported_reference_error,
 };
 use hyperverge_protocol::placeholders::BodyFormat;
 use hyperverge_protocol::problem::FieldProblem;
@@ -69,6 +70,25 @@ pub fn resolve_channel_secrets(
     if problems.is_empty() { Ok(resolved_config) } else { Err(problems) }
 }
 
+impl ChannelConfig {
+    /// Replaces each field that contains a credential with a reference, and returns the secrets.
+    /// `name_for` receives the field's path.
+    pub fn extract_secrets(&mut self, name_for: impl Fn(&str) -> String) -> Vec<NamedSecret> {
+        let destination = self.destination().unwrap_or_default().to_owned();
+        let mut secrets = Vec::new();
+        for SecretText { field, format, text } in self.secrets() {
+            if format.secrets(text).next().is_some()
+                && let Some(secret) =
+                    NamedSecret::from_literal(name_for(&field), text, &destination)
+            {
+                *text = secret.reference();
+                secrets.push(secret);
+            }
+        }
+        secrets
+    }
+}
+
 /// Validates `config` using dummy secret values, and reports references in fields that don't allow
 /// them.
 pub(super) fn validate(config: &ChannelConfig) -> Vec<FieldProblem> {
@@ -98,7 +118,6 @@ fn substitute_secrets(secret: SecretText<'_>, value: impl Fn(&str) -> Option<Str
 mod tests {
     use super::*;
     use crate::notification::{ChannelKind, redact_channel};
-    use crate::secrets::named::NamedSecret;
 
     #[test]
     fn secret_is_only_sent_to_allowed_hosts() {

@@ -82,6 +82,11 @@ pub fn normalise_hosts(entries: &[String]) -> Result<Vec<String>, Vec<FieldProbl
     if problems.is_empty() { Ok(hosts) } else { Err(problems) }
 }
 
+/// Returns the narrowest entry that allows `destination`.
+pub(super) fn entry_for(destination: &str) -> Option<String> {
+    Some(Host::parse(destination)?.to_canonical_string(""))
+}
+
 /// Returns `true` if any entry in `hosts` matches `destination`, which is a URL or `host:port`.
 pub(super) fn is_allowed(hosts: &[String], destination: &str) -> bool {
     let Some(destination) = Host::parse(destination) else { return false };

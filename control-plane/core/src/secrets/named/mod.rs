@@ -4,12 +4,14 @@
 //! specification. Errors never quote substituted text, because an editor may use a secret but not
 //! read it.
 
+mod extract;
 mod hosts;
 mod monitor;
 mod slots;
 #[cfg(test)]
 mod tests;
 
+pub use extract::extract_monitor_secrets;
 pub use hosts::{MAX_HOSTS, normalise_hosts};
 pub use monitor::{
     admin_required_error, monitor_references, substitute_monitor_secrets, validate_monitor,

@@ -13,8 +13,8 @@ pub(super) struct ReferenceSite<'a> {
     /// Where the field's value is sent, as a URL or `host:port`.
     pub(super) destination: String,
     pub(super) text: &'a mut String,
-    format: FieldFormat,
-    body_format: BodyFormat,
+    pub(super) format: FieldFormat,
+    pub(super) body_format: BodyFormat,
 }
 
 impl ReferenceSite<'_> {

@@ -6,7 +6,7 @@ pub(super) mod test;
 use crate::Problem;
 use crate::resource::Context;
 use hyperverge_control_core::fallback::{FallbackSettings, MAX_CHANNELS};
-use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::{fallback, regions};
 use hyperverge_protocol::problem::FieldProblem;
@@ -27,7 +27,7 @@ pub(super) fn resolve(
 
 /// Fails if `channel` is a fallback channel and the caller isn't an admin.
 pub(super) fn require_admin(caller: Caller, channel: &Channel) -> Result<(), Problem> {
-    if channel.fallback.is_none() || caller.role >= Role::Admin {
+    if channel.fallback.is_none() || caller.can_stage_admin_changes() {
         return Ok(());
     }
     Err(Problem::forbidden(

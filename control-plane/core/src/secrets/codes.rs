@@ -1,0 +1,109 @@
+//! Distinguishes a voucher or product code in a monitor's `code` parameter from a key.
+//!
+//! Responses mask nearly every `code`, because it may be a short OAuth authorisation code. A monitor
+//! repeats its request, so it can only contain a lasting key, such as one for Azure Functions.
+
+use super::span::Span;
+use super::{FieldFormat, names};
+
+const PARAMETER: &str = "code";
+/// A name of the same length that is never sensitive.
+const ORDINARY_PARAMETER: &str = "item";
+/// The text that can precede a parameter, including in a URL inside another URL or inside JSON.
+const SEPARATORS: [&str; 7] = ["?", "&", ";", "#", "%3f", "%26", "\\u0026"];
+/// Minimum length of a key that contains lower-case letters.
+const MIN_KEY_BYTES: usize = 12;
+/// Minimum length of any other key. Tracking and serial numbers are shorter.
+const MIN_UPPER_CASE_KEY_BYTES: usize = 20;
+/// Maximum length of an ordinary code.
+const MAX_CODE_BYTES: usize = 31;
+/// Maximum number of joins between words and numbers, as in `BlackFridaySale2027`.
+const MAX_JOINS: usize = 3;
+
+/// Returns the spans of the secrets in a monitor's field, which exclude ordinary codes.
+pub(super) fn request_secret_spans(format: FieldFormat, text: &str) -> Vec<Span> {
+    let lowercase = text.to_ascii_lowercase();
+    let mut renamed = text.to_owned();
+    for (start, _) in lowercase.match_indices(PARAMETER) {
+        let end = start + PARAMETER.len();
+        let is_parameter = start == 0
+            || SEPARATORS.iter().any(|separator| lowercase[..start].ends_with(separator));
+        if is_parameter && assigned_value(&text[end..]).is_some_and(|value| !is_key(&value)) {
+            renamed.replace_range(start..end, ORDINARY_PARAMETER);
+        }
+    }
+    format.secret_spans(&renamed)
+}
+
+/// Decodes the value after `=` or `%3D`, reading only enough to tell whether it's too long.
+fn assigned_value(text: &str) -> Option<String> {
+    let is_value_char = |c: &char| !c.is_whitespace() && !"&#;\"'<>".contains(*c);
+    let max_chars = "%00".len() * 2 * MAX_CODE_BYTES;
+    let encoded: String = text.chars().take_while(is_value_char).take(max_chars).collect();
+    let separator = if text.starts_with('%') { "%26" } else { "\\u0026" };
+    names::percent_decoded(encoded.split(separator).next()?).strip_prefix('=').map(str::to_owned)
+}
+
+fn is_key(value: &str) -> bool {
+    let has_lowercase = value.contains(char::is_lowercase);
+    let is_join = |pair: &&[u8]| {
+        pair.iter().all(u8::is_ascii_alphanumeric)
+            && (pair[0].is_ascii_digit() != pair[1].is_ascii_digit()
+                || (has_lowercase && pair[1].is_ascii_uppercase()))
+    };
+    let is_random = value.as_bytes().windows(2).filter(is_join).count() > MAX_JOINS;
+    let is_hex =
+        value.chars().all(|c| c.is_ascii_hexdigit()) && value.contains(char::is_alphabetic);
+    let min_bytes = if has_lowercase { MIN_KEY_BYTES } else { MIN_UPPER_CASE_KEY_BYTES };
+
+    value.len() > MAX_CODE_BYTES
+        || value.ends_with('=')
+        || (value.len() >= min_bytes && (is_random || is_hex || names::is_secret(value)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn assert_secret_count(value: &str, expected: usize) {
+        for (format, template) in [
+            (FieldFormat::Url, "https://a.test/?a=1&Code=@&b=2"),
+            (FieldFormat::Url, "https://a.test/?next=%2Fcart%3Fcode%3D@%26b%3D2"),
+            (FieldFormat::Text, "code=@&b=2"),
+            (FieldFormat::Text, r#"{"link": "https://a.test/?code=@"}"#),
+        ] {
+            let text = template.replace('@', value);
+            assert_eq!(request_secret_spans(format, &text).len(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn vouchers_and_product_codes_are_visible() {
+        for code in [
+            "SUMMER2027",
+            "save10",
+            "BlackFridaySale2027",
+            "black-friday-2027-extra",
+            "4006381333931",
+            "978-3-16-148410-0",
+            "1Z999AA10123456784",
+        ] {
+            assert_secret_count(code, 0);
+        }
+    }
+
+    #[test]
+    fn keys_are_hidden() {
+        for key in [
+            "k4Jq81LmZx7P",
+            "SplxlOBeZQQYbYS6WxSbIA",
+            "0123456789abcdefabcd",
+            "K4JQ81LMZX7PW2RT9VY5",
+            "my-function-key-1",
+            "123e4567-e89b-12d3-a456-426614174000",
+        ] {
+            assert_secret_count(key, 1);
+        }
+        assert_eq!(request_secret_spans(FieldFormat::Url, "/?passcode=SUMMER2027").len(), 1);
+    }
+}
