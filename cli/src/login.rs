@@ -138,7 +138,7 @@ fn prompt_email() -> Result<String> {
 
 fn read_password(file: Option<PathBuf>) -> Result<String> {
     if let Some(path) = file {
-        let text = std::fs::read_to_string(&path)
+        let text = hyperverge_platform::text::read_file(&path)
             .with_context(|| format!("could not read {}", path.display()))?;
         return Ok(text.lines().next().unwrap_or_default().to_owned());
     }

@@ -38,7 +38,10 @@ impl EnrollmentSettings {
             ("", path) => {
                 let bytes = durable::read(Path::new(path), limits::MAX_STATE_FILE_BYTES)?
                     .ok_or(TokenSettingError::MissingFile)?;
-                ("enrollment.token_file", String::from_utf8_lossy(&bytes).into_owned())
+                (
+                    "enrollment.token_file",
+                    hyperverge_platform::text::decode(&bytes).unwrap_or_default(),
+                )
             }
             _ => return Err(TokenSettingError::Conflict),
         };

@@ -8,7 +8,7 @@ pub(crate) mod parse;
 mod plan;
 pub(crate) mod read;
 mod remote;
-mod rules;
+pub(crate) mod rules;
 mod schema;
 mod source;
 mod sources;

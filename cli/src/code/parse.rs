@@ -2,7 +2,7 @@
 //! verbatim instead of being parsed as numbers.
 
 use hyperverge_import::minimal::FREE_FORM_FIELDS;
-use hyperverge_import::{Json, quote_numbers};
+use hyperverge_import::{Json, normalise_spaces, quote_numbers};
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
@@ -51,6 +51,7 @@ pub(crate) fn parse_entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphy
         },
     };
 
+    let text = &*normalise_spaces(text);
     // `renamed_from` can be a list, so it can't be read as a string field to preserve a name like 007.
     let quoted =
         text.contains(RENAMED_FROM).then(|| quote_numbers(text, |key, _| key == RENAMED_FROM));

@@ -7,6 +7,7 @@ use crate::malformed::MalformedFileError;
 use anyhow::{Context, Result, bail};
 use hyperverge_import::format_yaml_error;
 use hyperverge_import::variables::{self, Environment, UnsetVariable};
+use hyperverge_platform::text;
 use serde_json::Value;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::Read;
@@ -17,6 +18,8 @@ const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 const MAX_FILES: usize = 20_000;
 /// Maximum size of a resource file.
 const MAX_FILE_BYTES: u64 = 32 * 1024 * 1024;
+/// Maximum size of a byte order mark, which PowerShell writes even if a command has no output.
+const MAX_BOM_BYTES: u64 = 3;
 
 /// A resource and its source location.
 #[derive(Debug)]
@@ -59,7 +62,8 @@ pub(super) fn reject_empty_files(paths: &[PathBuf]) -> Result<()> {
     let mut files = Vec::new();
     paths.iter().try_for_each(|path| collect_files(path, &mut files, MAX_FILES))?;
     let is_empty = |file: &&PathBuf| {
-        file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
+        file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() <= MAX_BOM_BYTES)
+            && text::read_file(file).is_ok_and(|text| text.is_empty())
     };
     match files.iter().find(is_empty) {
         Some(file) => {
@@ -230,9 +234,7 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
         bail!(MalformedFileError::new(name, format!("must be at most {MAX_FILE_BYTES} bytes")));
     }
 
-    let text =
-        String::from_utf8(bytes).map_err(|_| MalformedFileError::new(&name, "must be UTF-8"))?;
-    let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
+    let text = text::decode(&bytes).map_err(|error| MalformedFileError::new(&name, error))?;
     let to_resource = |(line, fields): (u64, Value)| {
         let location = format!("{name}:{line}");
         if !fields.is_object() {
@@ -242,7 +244,7 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
         Ok(Resource { location, fields })
     };
 
-    let entries = parse::parse_entries(text).map_err(|error| {
+    let entries = parse::parse_entries(&text).map_err(|error| {
         let line =
             error.location().map(|position| format!(":{}", position.line())).unwrap_or_default();
         MalformedFileError::new(format!("{name}{line}"), format_yaml_error(&error))

@@ -82,7 +82,7 @@ pub(super) fn print_warnings(Resource { location, fields }: &Resource) {
 }
 
 /// Converts a resource from the file format to the API's request format.
-fn to_api_document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
+pub(crate) fn to_api_document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
     let mut body = resource.clone();
     if let Some(fields) = body.as_object_mut() {
         fields

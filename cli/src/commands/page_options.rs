@@ -219,9 +219,11 @@ pub(super) fn read_password(path: &Path) -> Result<String> {
         Some("-") if std::io::stdin().is_terminal() => {
             return crate::login::prompt_hidden("Status page password: ");
         }
-        Some("-") => std::io::read_to_string(std::io::stdin().take(MAX_PASSWORD_FILE_BYTES)),
+        Some("-") => {
+            hyperverge_platform::text::read(std::io::stdin().take(MAX_PASSWORD_FILE_BYTES))
+        }
         _ => std::fs::File::open(path)
-            .and_then(|file| std::io::read_to_string(file.take(MAX_PASSWORD_FILE_BYTES))),
+            .and_then(|file| hyperverge_platform::text::read(file.take(MAX_PASSWORD_FILE_BYTES))),
     };
     let text = text.with_context(|| format!("could not read {}", path.display()))?;
     Ok(text.lines().next().unwrap_or_default().to_owned())

@@ -138,7 +138,7 @@ pub(super) fn read_secret(prompt: &str) -> Result<String> {
     if stdin.is_terminal() {
         return crate::login::prompt_hidden(prompt);
     }
-    // Read beyond the limit, so that the control plane rejects an oversized value.
-    std::io::read_to_string(stdin.take(2 * MAX_VALUE_BYTES as u64))
+    // Read beyond the limit, even in UTF-16, so that the control plane rejects an oversized value.
+    hyperverge_platform::text::read(stdin.take(4 * MAX_VALUE_BYTES as u64))
         .context("could not read the secret from standard input")
 }

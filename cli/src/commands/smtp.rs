@@ -96,7 +96,7 @@ impl SetOptions {
         let username = self.username.or(saved.username).filter(|username| !username.is_empty());
 
         let password = match self.password_file {
-            Some(path) => std::fs::read_to_string(&path)
+            Some(path) => hyperverge_platform::text::read_file(&path)
                 .with_context(|| format!("could not read {}", path.display()))?,
             None if is_new_login && username.is_some() => read_secret("SMTP password: ")?,
             None => String::new(),

@@ -102,6 +102,9 @@ pub struct DestinationArgs {
     /// Run each new monitor once, and pause those that fail. Requires a control plane.
     #[arg(long = "try")]
     pub(super) test_run: bool,
+    /// Replace passwords, tokens and webhook URLs with named secrets, which get their own files.
+    #[arg(long)]
+    pub(super) named_secrets: bool,
     /// List every item in the report, instead of grouping the items by cause.
     #[arg(long)]
     pub(super) full_report: bool,

@@ -8,9 +8,10 @@
 //! | Apply API changes while preserving manual edits | `update`, `merge`, `safeguards`, `text` |
 //! | Find moved files, and replace the files of other formats | `locate`, `overwrite` |
 //! | Test the new monitors | `trial` |
-//! | Write the files and the report | `output`, `report` |
+//! | Write the files and the report | `output`, `credentials`, `report` |
 
 mod command;
+mod credentials;
 mod identity;
 mod locate;
 mod merge;
@@ -83,12 +84,12 @@ async fn import_once(imported: &ImportOutput, destination: &DestinationArgs) -> 
     let dir = destination.output_dir.as_deref();
     let files = overwrite::plan_files(imported, dir);
     if !destination.test_run {
-        return output::write(imported, files, dir);
+        return output::write(imported, files, destination);
     }
 
     let mut files: Vec<_> = files.collect();
     trial::run(&mut files, destination).await?;
-    output::write(imported, files, dir)
+    output::write(imported, files, destination)
 }
 
 /// Converts using the options saved by the previous import into the directory, and updates that
@@ -113,6 +114,6 @@ async fn import_incrementally<T: Serialize + DeserializeOwned>(
     let mut files = update::plan_files(dir, &mut state, &imported);
     trial::run(&mut files, &destination).await?;
     state.record_test_results(&files);
-    output::write(&imported, files, Some(dir))?;
+    output::write(&imported, files, &destination)?;
     state.write()
 }

@@ -1,6 +1,6 @@
 //! Writes an import's files.
 
-use super::text;
+use super::{DestinationArgs, credentials, text};
 use crate::print::{self, stderr_line};
 use crate::session::to_yaml;
 use anyhow::{Context, Result};
@@ -77,14 +77,19 @@ impl OutputFile {
 /// Ends the pause reason of a monitor whose entry has left the source.
 pub(super) const REMOVED_REASON: &str = "is no longer imported";
 
-/// Writes the files to `dir`, or prints them if `dir` is `None`.
+/// Writes the files to the output directory, or prints them if there is none.
 pub(super) fn write(
     imported: &ImportOutput,
     files: impl IntoIterator<Item = OutputFile>,
-    dir: Option<&Path>,
+    DestinationArgs { output_dir, named_secrets, .. }: &DestinationArgs,
 ) -> Result<()> {
     let mut variables = BTreeSet::new();
     let mut paused_count = 0;
+    let mut any_has_credentials = false;
+    let files = files.into_iter().flat_map(|mut file| {
+        let secrets = if *named_secrets { credentials::extract(&mut file) } else { Vec::new() };
+        secrets.into_iter().chain([file])
+    });
     for mut file in files {
         let is_removed =
             file.pause_reason.as_ref().is_some_and(|reason| reason.ends_with(REMOVED_REASON));
@@ -92,12 +97,25 @@ pub(super) fn write(
             file.fields["kind"] == "Monitor" && file.fields["enabled"] == false && !is_removed,
         );
         for_each_string(&mut file.fields, &mut |text| variables.extend(required_variables(text)));
-        match dir {
-            Some(dir) => save(dir, &file)?,
-            None => print::raw(&format!("---\n{}", print::sanitise_multiline(&file.render()))),
+        let has_credentials = credentials::are_present(&file.fields);
+        any_has_credentials |= has_credentials;
+        if let Some(dir) = output_dir {
+            save(dir, &file, has_credentials)?;
+        } else {
+            print::raw(&format!("---\n{}", print::sanitise_multiline(&file.render())));
+            if has_credentials {
+                stderr_line(&format!("contains credentials: {}", file.name));
+            }
         }
     }
 
+    if any_has_credentials {
+        stderr_line(if *named_secrets {
+            "Don't commit credentials. Apply the files as an admin, then remove `value` from each secret."
+        } else {
+            "Don't commit credentials. To replace them with named secrets, import again with --named-secrets."
+        });
+    }
     for name in variables {
         stderr_line(&format!(
             "set the environment variable {name} before running `hyperverge apply`"
@@ -107,10 +125,16 @@ pub(super) fn write(
     Ok(())
 }
 
-fn save(dir: &Path, file: &OutputFile) -> Result<()> {
+fn save(dir: &Path, file: &OutputFile, has_credentials: bool) -> Result<()> {
     let path = file.location.clone().unwrap_or_else(|| OutputFile::path(dir, &file.name));
     let text = file.render();
-    match std::fs::read(&path) {
+    let error_context = || format!("could not write {}", path.display());
+    let existing = std::fs::read(&path);
+    std::fs::create_dir_all(dir).with_context(error_context)?;
+    if has_credentials {
+        credentials::protect(&path);
+    }
+    match existing {
         Ok(existing) if existing == text.as_bytes() => return Ok(()),
         Ok(_) if file.previous_file.is_none() => {
             stderr_line(&format!("overwritten: {}", path.display()))
@@ -122,13 +146,12 @@ fn save(dir: &Path, file: &OutputFile) -> Result<()> {
         .previous_file
         .as_ref()
         .filter(|(name, _)| *name != file.name && file.location.is_none());
-    std::fs::create_dir_all(dir)
-        .and_then(|()| std::fs::write(&path, text))
+    std::fs::write(&path, text)
         .and_then(|()| {
             renamed_file
                 .map_or(Ok(()), |(name, _)| std::fs::remove_file(OutputFile::path(dir, name)))
         })
-        .with_context(|| format!("could not write {}", path.display()))
+        .with_context(error_context)
 }
 
 /// Returns the names of the variables in `text` that have no default.

@@ -6,6 +6,7 @@ use super::text;
 use crate::print::stderr_line;
 use hyperverge_import::name::UniqueNames;
 use hyperverge_import::{ImportOutput, ImportedMonitor};
+use hyperverge_platform::text::read_file;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -45,7 +46,7 @@ fn plan_monitor(
     index: &FileIndex,
     used_names: &mut BTreeSet<String>,
 ) -> Option<OutputFile> {
-    let read = |path: &Path| text::parse_resource(&std::fs::read_to_string(path).ok()?);
+    let read = |path: &Path| text::parse_resource(&read_file(path).ok()?);
     let has_same_target = |name: &str| {
         read(&index.path(name)).is_some_and(|old| is_same_target(&old, &monitor.resource))
     };
@@ -88,7 +89,7 @@ fn plan_monitor(
 }
 
 fn is_paused_by_user(path: &Path) -> bool {
-    let yaml = std::fs::read_to_string(path).unwrap_or_default();
+    let yaml = read_file(path).unwrap_or_default();
     !yaml.contains(PAUSE_COMMENT_PREFIX)
         && text::parse_resource(&yaml).is_some_and(|fields| fields["enabled"] == false)
 }

@@ -7,6 +7,7 @@ use crate::print;
 use crate::session::to_yaml;
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_import::{ImportOutput, disk, name};
+use hyperverge_protocol::redaction::fields::names::is_secret;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -212,6 +213,12 @@ impl ImportState {
     }
 
     pub(super) fn write(&self) -> Result<()> {
+        let is_credential = |(name, value): (&String, &Value)| {
+            is_secret(name) && value.as_str().is_some_and(|text| !text.contains("${"))
+        };
+        if self.saved_options.values().filter_map(Value::as_object).flatten().any(is_credential) {
+            super::credentials::protect(&self.path);
+        }
         std::fs::write(&self.path, format!("{HEADER_COMMENT}{}", to_yaml(&json!(self))))
             .with_context(|| format!("could not write {}", self.path.display()))
     }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 /// Parses `text`, or returns `None` unless it contains exactly one resource.
 pub(super) fn parse_resource(text: &str) -> Option<Value> {
-    let entries = parse::parse_entries(text.trim_start_matches('\u{feff}')).ok()?;
+    let entries = parse::parse_entries(text).ok()?;
     let [(_, fields)] = <[_; 1]>::try_from(entries).ok()?;
     fields.is_object().then_some(fields)
 }

@@ -10,7 +10,8 @@ use super::text;
 use crate::code::parse::previous_names;
 use crate::print::stderr_line;
 use hyperverge_api_types::MAX_PREVIOUS_NAMES;
-use hyperverge_import::{ImportOutput, ImportedMonitor};
+use hyperverge_import::{ImportOutput, ImportedMonitor, decode_text};
+use hyperverge_platform::text::read_file;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -100,7 +101,7 @@ fn update_file(
     let old_name = previous.map_or(&name, |(name, _)| name).clone();
     let path = index.path(&old_name);
     let old_yaml = match (std::fs::read(&path), previous) {
-        (Ok(old), _) => String::from_utf8_lossy(&old).into_owned(),
+        (Ok(old), _) => decode_text(&old),
         (Err(_), Some(_)) => {
             stderr_line(&format!(
                 "not written: {name}: its file was deleted or moved out of the directory, so it is no longer updated. To recreate the file, remove the monitor from `monitors` in the directory's .import file"
@@ -200,7 +201,7 @@ fn pause_removed(
     name: &str,
     generated: &mut GeneratedMonitor,
 ) -> Option<OutputFile> {
-    let old_yaml = std::fs::read_to_string(index.path(name)).ok()?;
+    let old_yaml = read_file(index.path(name)).ok()?;
     let mut fields = text::parse_resource(&old_yaml).filter(|fields| fields["enabled"] != false)?;
     fields["enabled"] = json!(false);
     // Record `enabled: false` as set by the import rather than by the user, so that the monitor
@@ -227,8 +228,7 @@ fn warn_about_untracked_files(dir: &Path, state: &ImportState) {
         if !stem.starts_with(&state.prefix) || state.monitors.contains_key(&*stem) {
             continue;
         }
-        let fields =
-            std::fs::read_to_string(&path).ok().and_then(|text| text::parse_resource(&text));
+        let fields = read_file(&path).ok().and_then(|text| text::parse_resource(&text));
         if fields.is_some_and(|resource| {
             resource["labels"]["api"] == state.prefix.as_str() && resource["enabled"] != false
         }) {

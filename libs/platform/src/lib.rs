@@ -2,7 +2,7 @@
 //!
 //! A platform may inject variables ([`environment`]), override settings ([`config_file`]), mount
 //! most of the file system read-only ([`directories`]), and allow few open files (`open_files`).
-//! `os` contains the calls that differ between Linux and macOS.
+//! `os` contains the calls that differ between Linux and macOS, and [`text`] decodes files.
 
 pub mod config_file;
 pub mod directories;
@@ -11,3 +11,4 @@ pub mod environment;
 pub mod open_files;
 #[cfg(unix)]
 pub mod os;
+pub mod text;

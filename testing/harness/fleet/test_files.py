@@ -334,6 +334,121 @@ class Files(FleetCase):
         )
         self.assertNotIn("DuplicateKeyPolicy", rejected_run.stderr)
 
+    def test_files_saved_on_windows_or_copied_from_a_page_are_read(self):
+        self.start_control_plane()
+        text = (
+            f"kind: Monitor\nname: shop\ntarget: http://{UNUSED_ADDRESS}/\nlabels:\n  city: Köln\n"
+        )
+        path = self.write("all/shop.yaml", text)
+        self.apply("all")
+        for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
+            (self.repository / path).write_text(text.replace(" ", "\xa0"), encoding, newline="\r\n")
+            self.assertEqual(self.apply("all")["unchanged"], 1, encoding)
+
+        (self.repository / "all/failed-export.yaml").write_bytes(b"\xff\xfe")
+        self.assertIn("is empty", self.run_cli("diff", "-f", "all", "--prune", codes=[5]).stderr)
+
+    def test_voucher_code_can_be_copied_to_another_host_but_key_cannot(self):
+        self.start_control_plane()
+        for name, code, exit_code in (("voucher", "SUMMER2027", 0), ("key", "k4Jq81LmZx7Pw2Rt", 5)):
+            monitor = {"name": name, "target": f"http://{UNUSED_ADDRESS}/?code={code}"}
+            self.assertEqual(
+                code in self.api.call("POST", "monitors", monitor)["target"], exit_code == 0
+            )
+            url = "http://127.0.0.1:2/?code=__redacted__"
+            self.run_cli("monitors", "clone", name, f"{name}-2", "--url", url, codes=[exit_code])
+        self.assertIn("SUMMER2027", self.api.call("GET", "monitors/voucher-2")["target"])
+
+    def test_import_protects_credentials_and_moves_them_to_named_secrets(self):
+        self.start_control_plane()
+        url = f"http://{UNUSED_ADDRESS}/"
+        endpoints = [
+            {"name": "public", "url": f"{url}?code=SUMMER2027", "headers": {"X-Key": "${KEY}"}},
+            {"name": "query", "url": f"{url}?token=sesame%26a&key=sesame-b"},
+            {"name": "body", "url": url, "method": "POST", "body": '{"password": "sesame\\"c"}'},
+        ]
+        alerting = {"slack": {"webhook-url": "https://127.0.0.1:2/services/sesame"}}
+        source = self.write("gatus.json", {"endpoints": endpoints, "alerting": alerting})
+        for flags, count in (([], 3), (["--named-secrets"], 4), (["--named-secrets"], 4)):
+            report = self.run_cli("import", "gatus", source, "--into", "out", *flags).stderr
+            private = [
+                path for path in self.repository.glob("out/*") if "sesame" in path.read_text()
+            ]
+            listed = re.findall(r"contains credentials: out/(\S+)", report)
+            self.assertCountEqual(listed, [path.name for path in private])
+            self.assertEqual([path.stat().st_mode & 0o777 for path in private], [0o600] * count)
+
+        self.apply("out", KEY="key")
+        self.assertEqual([secret["uses"] for secret in self.api.items("secrets")], [1] * 4)
+        self.assertIn("sesame&a", "".join(path.read_text() for path in private))
+        for path in private:
+            path.write_text(re.sub(r"(?m)^value: .*", "", path.read_text()))
+        self.assertEqual(self.apply("out", KEY="key")["items"], [])
+
+    def test_openapi_object_parameter_is_sent_in_its_style(self):
+        properties = {"q": {"type": "string"}, "size": {"default": 5}, "sort": {"type": "array"}}
+        schema = {"allOf": [{"properties": properties}, {"required": ["q", "size"]}]}
+        for style, value, expected in (
+            ({}, "q=tea", "?q=tea&size=5"),
+            ({}, "find.s.q=${QUERY}", "?q=${QUERY"),
+            ({}, "s=q=a%26b&size=1", "?q=a%26b&size=1"),
+            ({}, 's={"q": "a", "size": 1, "sort": ["b", "c"]}', "?q=a&size=1&sort=b&sort=c"),
+            ({"style": "deepObject"}, "s[q]=tea", "?s%5Bq%5D=tea&s%5Bsize%5D=5"),
+            ({"explode": False}, "s.q=tea", "?s=q,tea,size,5"),
+            ({}, "size=1", "--value s.q=VALUE"),
+        ):
+            parameter = {"name": "s", "in": "query", "required": True, "schema": schema} | style
+            operation = {"operationId": "find", "parameters": [parameter]}
+            document = {
+                "openapi": "3.0.3",
+                "servers": [{"url": "https://shop.example"}],
+                "paths": {"/items": {"get": operation}},
+            }
+            path = self.write("api.json", document)
+            process = self.run_cli("import", "openapi", path, "--value", value, codes=[0, 1])
+            self.assertIn(expected, process.stdout + process.stderr)
+
+    def write_secret_with_uses(self, **fields):
+        reference = "{{secret.KEY}}"
+        monitor = {
+            "kind": "Monitor",
+            "name": "shop",
+            "target": f"http://{UNUSED_ADDRESS}/",
+            "labels": {"team": "search"},
+            "http": {"headers": {"X-Key": reference}, "verify": False},
+        }
+        channel = {
+            "kind": "Channel",
+            "name": "chat",
+            "type": "slack_webhook",
+            "team": "support",
+            "config": {"url": reference},
+        }
+        secret = {"kind": "Secret", "name": "KEY", "hosts": ["127.0.0.1"]} | fields
+        return self.write("all.json", [secret, monitor, channel])
+
+    def test_restricting_a_secret_warns_about_other_teams_that_use_it(self):
+        self.start_control_plane()
+        self.apply(self.write_secret_with_uses(team="*", value="https://127.0.0.1:2/key"))
+        [change] = self.apply(self.write_secret_with_uses(team="search"))["items"]
+        [warning] = change["warnings"]
+        self.assertRegex(warning, "team support .* channel chat")
+        stderr = self.run_cli("secrets", "edit", "KEY", "--team", "support").stderr
+        self.assertRegex(stderr, "team search .* monitor shop")
+        self.assertNotIn("warnings", self.api.call("PATCH", "secrets/KEY", {"team": "*"}))
+
+    def test_viewer_can_diff_but_not_apply_a_new_secret(self):
+        self.start_control_plane()
+        self.use_role("viewer")
+        for fields in ({"value": "https://127.0.0.1:2/key"}, {"source": "vault:shop#key"}):
+            path = self.write_secret_with_uses(**fields)
+            diff = json.loads(self.run_cli("diff", "-f", path, "-o", "json", codes=[7]).stdout)
+            self.assertEqual([item["action"] for item in diff["items"]], ["created"] * 3)
+            self.run_cli("apply", "-f", path, "--yes", codes=[3])
+        self.use_role("editor")
+        self.run_cli("diff", "-f", path, codes=[5])
+        self.assertEqual(self.api.items("secrets"), [])
+
     def test_viewer_can_diff_with_unset_variables(self):
         self.start_control_plane()
         shop_monitor = {

@@ -2,8 +2,10 @@
 
 mod json;
 pub(crate) mod numbers;
+mod spaces;
 
 pub use json::Json;
+pub use spaces::normalise_spaces;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -50,6 +52,7 @@ pub(super) fn parse(text: &str, max_nodes: usize) -> Result<Vec<Value>, String> 
         },
     };
 
+    let text = &*normalise_spaces(text);
     // Keep values such as the header `X-Version: 1.10` intact. Numeric fields also accept strings.
     let text = numbers::quote_numbers(text, |_, number| number.contains('.'));
 
@@ -77,14 +80,19 @@ pub(super) fn read_text(path: &Path) -> Result<String> {
     Ok(decode_text(&std::fs::read(path).with_context(|| format!("cannot read {name}"))?))
 }
 
-/// Decodes text as UTF-8 or a common Windows encoding: UTF-16 with a byte order mark, or
-/// Windows-1252.
+/// Decodes text as UTF-8 or a common Windows encoding: UTF-16 or Windows-1252.
 pub fn decode_text(bytes: &[u8]) -> String {
     // Treat any valid multi-byte sequence as evidence of UTF-8, because Windows-1252 text almost
     // never contains one.
     let has_utf8 = || bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
     let is_utf8 = std::str::from_utf8(bytes).is_ok() || has_utf8();
-    let encoding = if is_utf8 { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };
+    let encoding = match bytes {
+        [1..=0x7f, 0, ..] => encoding_rs::UTF_16LE,
+        [0, 1..=0x7f, ..] => encoding_rs::UTF_16BE,
+        _ if is_utf8 => encoding_rs::UTF_8,
+        _ => encoding_rs::WINDOWS_1252,
+    };
+    // A byte order mark overrides the encoding.
     encoding.decode(bytes).0.into_owned()
 }
 

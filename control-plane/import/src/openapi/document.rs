@@ -96,6 +96,7 @@ fn keep_example_spelling(text: &str) -> Cow<'_, str> {
 }
 
 pub(crate) fn parse(text: &str, max_nodes: usize) -> Result<Value, String> {
+    let text = &*crate::normalise_spaces(text);
     let text = &*keep_example_spelling(text);
 
     // Try JSON first, because it parses much faster than YAML.

@@ -30,6 +30,7 @@ mod scheme;
 mod security;
 mod selection;
 mod server;
+mod structured;
 mod style;
 #[cfg(test)]
 mod tests;

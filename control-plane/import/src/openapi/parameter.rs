@@ -2,11 +2,11 @@
 
 use super::document::{Document, Operation, array_items};
 use super::request::{ParameterLocation, RequestBuilder};
+use super::structured::Parameter;
 use super::{example, style};
 use crate::draft::Draft;
 use crate::report::value_flag;
-use crate::values;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Parameter values supplied with `--value`, and a record of which have been used.
@@ -28,20 +28,22 @@ impl<'a> ParameterValues<'a> {
             .filter(|name| !self.used_names.contains(name))
     }
 
+    /// Returns the names of all values, with and without the prefix that limits a value to `operation`.
+    pub(super) fn names(&self, operation: &Operation<'_>) -> Vec<&'a str> {
+        let prefix = operation.id().map(|id| format!("{id}.")).unwrap_or_default();
+        let names = self.overrides.iter().map(|(name, _)| name.as_str());
+        names.clone().chain(names.filter_map(|name| name.strip_prefix(&prefix))).collect()
+    }
+
     /// Looks up a parameter's value and marks it as used. An operation-specific value takes
-    /// precedence over a global one, and `${NAME}` is preserved as a variable reference.
-    fn lookup(
-        &mut self,
-        operation: &Operation<'_>,
-        name: &str,
-        draft: &mut Draft,
-    ) -> Option<Value> {
+    /// precedence over a global one.
+    pub(super) fn lookup(&mut self, operation: &Operation<'_>, name: &str) -> Option<String> {
         let overrides = self.overrides;
         let find = |name: &str| overrides.iter().rfind(|(key, _)| key == name);
         let candidates = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
         self.used_names.extend(candidates.iter().flatten().map(|(name, _)| name.as_str()));
         let (_, value) = candidates.into_iter().flatten().next()?;
-        Some(json!(values::resolve(value, draft)))
+        Some(value.clone())
     }
 }
 
@@ -59,7 +61,8 @@ pub(super) fn add_to_request(
     let mut names_using_examples = Vec::new();
     for name in request.placeholders() {
         let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
-        let value = values.lookup(operation, &name, draft);
+        let value =
+            Parameter { document, operation, name: &name, fields: parameter }.value(values, draft);
         names_using_examples.extend(
             (value.is_none() && !example::is_known_valid(document, parameter))
                 .then(|| name.clone()),
@@ -88,7 +91,7 @@ pub(super) fn add_to_request(
         let is_required = parameter["required"] == true;
         // Never use an example for `Authorization`, because example credentials are not real.
         let example = || example::find_value(document, parameter).filter(|_| !is_authorization);
-        let value = values.lookup(operation, name, draft);
+        let value = Parameter { document, operation, name, fields: parameter }.value(values, draft);
         let is_id = matches!(
             crate::name::to_kebab_case(name).rsplit('-').next(),
             Some("id" | "ids" | "uuid")
@@ -100,9 +103,10 @@ pub(super) fn add_to_request(
 
         match value.or_else(|| is_required.then(example).flatten()) {
             Some(value) if location == ParameterLocation::Query => {
-                for (name, value) in
-                    style::serialize_query(document.version, parameter, name, &value)
-                {
+                let mut pairs = style::serialize_query(document.version, parameter, name, &value);
+                // An object's property may also be declared as a parameter.
+                pairs.retain(|(name, _)| request.get(location, name).is_none());
+                for (name, value) in pairs {
                     request.add(location, name, value);
                 }
             }

@@ -41,23 +41,28 @@ pub(super) fn serialize_query(
         _ => parameter["explode"].as_bool().unwrap_or(style == "form"),
     };
 
-    let encode_pair = |name: &str, value: &Value| {
-        (percent_encode(name), percent_encode(&to_unquoted_string(value)))
-    };
     match value {
-        Value::Object(_) if style == "deepObject" => object_entries(value)
-            .map(|(key, value)| encode_pair(&format!("{name}[{key}]"), value))
-            .collect(),
+        Value::Object(_) if style == "deepObject" => explode(name, value),
         Value::Object(_) if is_exploded => {
-            object_entries(value).map(|(key, field)| encode_pair(key, field)).collect()
+            object_entries(value).flat_map(|(key, field)| explode(key, field)).collect()
         }
-        Value::Array(items) if is_exploded => {
-            items.iter().map(|item| encode_pair(name, item)).collect()
-        }
+        Value::Array(_) if is_exploded => explode(name, value),
         _ => vec![(
             percent_encode(name),
             encode_elements(value, false, percent_encode).join(delimiter(parameter)),
         )],
+    }
+}
+
+/// Repeats `name` for each item of an array, and uses `name[key]` for each property of an object.
+fn explode(name: &str, value: &Value) -> Vec<(String, String)> {
+    let encode_pair = |value| (percent_encode(name), percent_encode(&to_unquoted_string(value)));
+    match value {
+        Value::Object(_) => object_entries(value)
+            .flat_map(|(key, field)| explode(&format!("{name}[{key}]"), field))
+            .collect(),
+        Value::Array(items) => items.iter().map(encode_pair).collect(),
+        _ => vec![encode_pair(value)],
     }
 }
 

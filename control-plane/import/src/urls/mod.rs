@@ -2,12 +2,13 @@
 //!
 //! | Step | Modules |
 //! |---|---|
-//! | Split the file into rows | `table`, `records`, `plain` |
+//! | Split the file into rows | `table`, `records`, `plain`, `markers` |
 //! | Recognise the columns and their units | `header`, `number` |
 //! | Convert each row | `target`, `http` |
 
 mod header;
 mod http;
+mod markers;
 mod number;
 mod plain;
 mod records;

@@ -1,6 +1,7 @@
 //! Finds a list's header, and reads its rows.
 
 use super::header::{Column, Dialect, Header};
+use super::markers::UnmarkedList;
 use super::number::{Number, TimeUnit};
 use super::plain;
 use super::records::{self, DELIMITERS, Record};
@@ -109,16 +110,16 @@ impl Table {
         let text = &text.trim_end_matches('\u{1a}').replace("\r\n", "\n").replace('\r', "\n");
 
         let Some(Layout { header, delimiter, line }) = Layout::find(text) else {
-            let Some(delimiter) = plain::find_delimiter(text, file_name) else {
-                return Self::without_header(plain::split_lines(text), output);
-            };
-            records::ensure_quotes_are_closed(text, delimiter)?;
-            return Self::without_header(records::delimited(text, delimiter), output);
+            return Self::from_list(&UnmarkedList::new(text), file_name, output);
         };
 
         let is_below_header = |record: &Record| record.line > line;
         if header.headings.len() == 1 && !text.contains('"') {
-            return Self::without_header(plain::split_lines(text).filter(is_below_header), output);
+            let list = UnmarkedList::new(text);
+            return Self::without_header(
+                plain::split_lines(&list.text).filter(is_below_header),
+                output,
+            );
         }
         records::ensure_quotes_are_closed(text, delimiter)?;
         Self::with_header(
@@ -128,9 +129,34 @@ impl Table {
         )
     }
 
+    fn from_list(
+        list: &UnmarkedList<'_>,
+        file_name: &str,
+        output: &mut ImportOutput,
+    ) -> Result<Self> {
+        let UnmarkedList { text, markers } = list;
+        let mut table = match plain::find_delimiter(text, file_name) {
+            Some(delimiter) => {
+                records::ensure_quotes_are_closed(text, delimiter)?;
+                Self::without_header(records::delimited(text, delimiter), output)?
+            }
+            None => Self::without_header(plain::split_lines(text), output)?,
+        };
+
+        // An earlier import may have named the monitor after its number.
+        for row in &mut table.rows {
+            if let Some(marker) = markers.get(&row.line) {
+                let name = if marker.ends_with(' ') { row.get(Column::Name) } else { None };
+                row.first_text = Some(format!("{marker}{}", name.unwrap_or_default()));
+            }
+        }
+        Ok(table)
+    }
+
     fn from_json(text: &str, output: &mut ImportOutput) -> Result<Self> {
         ensure!(text.len() <= MAX_JSON_BYTES, "a JSON list is limited to {MAX_JSON_BYTES} bytes");
-        let root: Value = serde_json::from_str(text).context("the file is not valid JSON")?;
+        let root: Value = serde_json::from_str(&crate::normalise_spaces(text))
+            .context("the file is not valid JSON")?;
         let items = records::json_items(&root).context("expected an array of monitors or URLs")?;
         if let Some(warning) = records::missing_pages_warning(&root, items.len()) {
             output.warn("the file", warning);

@@ -32,9 +32,7 @@ pub(super) async fn read(
             )));
         }
 
-        let mut text = String::new();
-        File::open(resolved_path)?.take(MAX_SECRET_FILE_BYTES).read_to_string(&mut text)?;
-        Ok(text)
+        hyperverge_platform::text::read(File::open(resolved_path)?.take(MAX_SECRET_FILE_BYTES))
     });
     task.await.map_err(SecretReadError::io)?.map_err(SecretReadError::io)
 }
