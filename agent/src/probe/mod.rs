@@ -31,6 +31,7 @@ pub mod failure;
 pub mod flow;
 pub mod grpc;
 pub mod host_rules;
+mod hosts_file;
 pub mod http;
 pub mod icmp;
 mod lanes;

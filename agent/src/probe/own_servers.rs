@@ -103,11 +103,11 @@ pub fn unhealthy_failure() -> Failure {
     Failure::unsupported(Reason::AgentFault, message)
 }
 
-/// A value loaded from a file, and reloaded when any of the watched files changes.
+/// A value loaded from a file, and reloaded when the file changes.
 #[derive(Debug)]
 pub struct WatchedFile<T> {
-    /// The files to watch, starting with the file to load. If empty, the value never changes.
-    files: Vec<PathBuf>,
+    /// The file to watch. If `None`, the value never changes.
+    file: Option<PathBuf>,
     load: fn(&Path) -> T,
     state: Mutex<State<T>>,
 }
@@ -115,7 +115,7 @@ pub struct WatchedFile<T> {
 #[derive(Debug)]
 struct State<T> {
     last_checked_ms: i64,
-    fingerprints: Vec<Option<FileFingerprint>>,
+    fingerprint: Option<FileFingerprint>,
     value: Arc<T>,
 }
 
@@ -129,20 +129,19 @@ fn fingerprint(file: &Path) -> Option<FileFingerprint> {
 }
 
 impl<T> WatchedFile<T> {
-    /// Loads the first of `files`, and reloads it whenever any of them changes.
-    pub fn new(files: &[&Path], load: fn(&Path) -> T) -> Self {
-        let files: Vec<PathBuf> = files.iter().map(|file| (*file).to_owned()).collect();
-        // Take the fingerprints before loading, so that a concurrent change triggers a reload.
-        let fingerprints = files.iter().map(|file| fingerprint(file)).collect();
-        let value = Arc::new(load(files.first().map_or(Path::new(""), PathBuf::as_path)));
-        let state = State { last_checked_ms: clock::boot_ms(), fingerprints, value };
-        Self { files, load, state: Mutex::new(state) }
+    /// Loads `file`, and reloads it whenever it changes.
+    pub fn new(file: &Path, load: fn(&Path) -> T) -> Self {
+        // Take the fingerprint before loading, so that a concurrent change triggers a reload.
+        let fingerprint = fingerprint(file);
+        let value = Arc::new(load(file));
+        let state = State { last_checked_ms: clock::boot_ms(), fingerprint, value };
+        Self { file: Some(file.to_owned()), load, state: Mutex::new(state) }
     }
 
     /// Wraps a value that is never reloaded.
     pub fn fixed(value: T, load: fn(&Path) -> T) -> Self {
-        let state = State { last_checked_ms: 0, fingerprints: Vec::new(), value: Arc::new(value) };
-        Self { files: Vec::new(), load, state: Mutex::new(state) }
+        let state = State { last_checked_ms: 0, fingerprint: None, value: Arc::new(value) };
+        Self { file: None, load, state: Mutex::new(state) }
     }
 
     /// Returns the current value. File changes are picked up after a short delay.
@@ -154,13 +153,13 @@ impl<T> WatchedFile<T> {
         // Ignore poisoning: the value is replaced in one step, so a panic leaves the state valid.
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let interval_ms = i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).unwrap_or(i64::MAX);
-        if let Some(file) = self.files.first()
+        if let Some(file) = &self.file
             && now_ms.saturating_sub(state.last_checked_ms) >= interval_ms
         {
             state.last_checked_ms = now_ms;
-            let fingerprints = self.files.iter().map(|file| fingerprint(file)).collect();
-            if fingerprints != state.fingerprints {
-                state.fingerprints = fingerprints;
+            let fingerprint = fingerprint(file);
+            if fingerprint != state.fingerprint {
+                state.fingerprint = fingerprint;
                 state.value = Arc::new((self.load)(file));
             }
         }
@@ -176,9 +175,7 @@ mod tests {
     fn changed_file_is_reloaded_after_poll_interval() {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("resolv.conf");
-        let hosts_file = dir.path().join("hosts");
-        let watched_file =
-            WatchedFile::new(&[&file, &hosts_file], |file| fs::read_to_string(file).ok());
+        let watched_file = WatchedFile::new(&file, |file| fs::read_to_string(file).ok());
         let now = clock::boot_ms();
         let interval_ms =
             i64::try_from(RESOLV_CONF_POLL_INTERVAL.as_millis()).expect("a short time");
@@ -198,12 +195,6 @@ mod tests {
         fs::rename(&replacement, &file).expect("in its place");
         let second_value = watched_file.current_at(now + 3 * interval_ms);
         assert_eq!(second_value.as_deref(), Some("nameserver 192.0.2.2"));
-
-        fs::write(&hosts_file, "192.0.2.3 shop").expect("a file");
-        assert!(
-            !Arc::ptr_eq(&second_value, &watched_file.current_at(now + 4 * interval_ms)),
-            "the other file changed"
-        );
     }
 
     #[test]

@@ -6,23 +6,22 @@
 //! [`super::own_servers`]).
 
 use super::failure::Failure;
+use super::hosts_file::HostsFile;
 use super::lanes::ResolverPool;
 use super::lookup::{self, Resolver, TimingProvider};
 use super::own_servers::{self, HOSTS_FILE, NameServerHealth, RESOLV_CONF, WatchedFile};
 use crate::clock;
 use crate::probe::os::parse_resolv_conf;
 use futures_util::future::{BoxFuture, join};
-use hickory_resolver::Hosts;
 use hickory_resolver::config::{LookupIpStrategy, ResolveHosts, ResolverConfig, ResolverOpts};
 use hickory_resolver::lookup_ip::LookupIp;
 use hickory_resolver::net::{DnsError, NetError};
-use hickory_resolver::proto::op::{Query, ResponseCode};
+use hickory_resolver::proto::op::ResponseCode;
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hyperverge_protocol::monitor::Family;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::Arc;
 
 /// Resolves host names. Tests implement this trait to return results that a real name server
 /// wouldn't.
@@ -46,6 +45,7 @@ pub trait Resolve: std::fmt::Debug + Send + Sync {
 
 /// A hickory-based resolver that uses the host's DNS configuration.
 pub struct SystemResolver {
+    hosts: WatchedFile<HostsFile>,
     resolvers: WatchedFile<Result<Resolvers, String>>,
     health: NameServerHealth,
 }
@@ -54,7 +54,6 @@ pub struct SystemResolver {
 struct Resolvers {
     config: ResolverConfig,
     options: ResolverOpts,
-    hosts: Arc<Hosts>,
     pool: ResolverPool<FamilyResolvers>,
 }
 
@@ -75,19 +74,26 @@ impl std::fmt::Debug for SystemResolver {
 impl SystemResolver {
     /// Creates a resolver from the host's configuration, recording responses in `health`.
     ///
-    /// If there is no configuration, only IP addresses can be checked, and all lookups fail with
+    /// If there is no configuration, lookups of names outside the hosts file fail with
     /// `agent_fault`.
     pub fn new(health: NameServerHealth) -> Self {
-        let files = [Path::new(RESOLV_CONF), Path::new(HOSTS_FILE)];
-        Self { resolvers: WatchedFile::new(&files, Resolvers::from_file), health }
+        Self {
+            hosts: WatchedFile::new(Path::new(HOSTS_FILE), HostsFile::load),
+            resolvers: WatchedFile::new(Path::new(RESOLV_CONF), Resolvers::from_file),
+            health,
+        }
     }
 
     /// Creates a resolver that uses the name servers in `config` instead of the host's.
     pub fn with_config(config: ResolverConfig, options: ResolverOpts) -> Self {
+        let hosts = match options.use_hosts_file {
+            ResolveHosts::Never => WatchedFile::fixed(HostsFile::default(), HostsFile::load),
+            _ => WatchedFile::new(Path::new(HOSTS_FILE), HostsFile::load),
+        };
         let result = Resolvers::new(config, options);
         let resolvers =
             WatchedFile::fixed(result.map_err(|error| error.to_string()), Resolvers::from_file);
-        Self { resolvers, health: NameServerHealth::default() }
+        Self { hosts, resolvers, health: NameServerHealth::default() }
     }
 }
 
@@ -101,22 +107,15 @@ impl Resolvers {
 
     fn new(config: ResolverConfig, mut options: ResolverOpts) -> Result<Self, NetError> {
         options.cache_size = 0;
-        let hosts = match options.use_hosts_file {
-            ResolveHosts::Never => Hosts::default(),
-            ResolveHosts::Always | ResolveHosts::Auto => Hosts::from_system().unwrap_or_default(),
-        };
-
-        // Share one copy of the hosts file, rather than having each resolver read it.
+        // `HostsFile` replaces hickory's support, which queries DNS for an entry's other family.
         options.use_hosts_file = ResolveHosts::Never;
-        let hosts = Arc::new(hosts);
-        let pool = ResolverPool::new(FamilyResolvers::new(&config, &options, &hosts)?);
-        Ok(Self { config, options, hosts, pool })
+        let pool = ResolverPool::new(FamilyResolvers::new(&config, &options)?);
+        Ok(Self { config, options, pool })
     }
 
     /// Runs [`FamilyResolvers::look_up`] on a resolver that isn't already looking up `name`.
     async fn look_up(&self, name: &str, family: Family) -> Vec<Result<LookupIp, NetError>> {
-        let create_resolvers =
-            || FamilyResolvers::new(&self.config, &self.options, &self.hosts).ok();
+        let create_resolvers = || FamilyResolvers::new(&self.config, &self.options).ok();
         let (resolvers, guard) = self.pool.acquire(name, create_resolvers);
         if guard.is_none() {
             lookup::invalidate_timing();
@@ -136,12 +135,8 @@ impl Resolvers {
         let labels = name.strip_suffix('.').unwrap_or(name);
         // Build the name from raw labels, because many names contain underscores.
         let mut query_name = Name::from_labels(labels.split('.').map(str::as_bytes))?;
-        let is_in_hosts_file = [RecordType::A, RecordType::AAAA].into_iter().any(|record_type| {
-            self.hosts.lookup_static_host(&Query::query(query_name.clone(), record_type)).is_some()
-        });
         let dots = labels.matches('.').count();
-        query_name
-            .set_fqdn(name.ends_with('.') || is_in_hosts_file || dots >= self.options.ndots.max(1));
+        query_name.set_fqdn(name.ends_with('.') || dots >= self.options.ndots.max(1));
         Ok(query_name)
     }
 
@@ -156,19 +151,13 @@ impl Resolvers {
 }
 
 impl FamilyResolvers {
-    fn new(
-        config: &ResolverConfig,
-        options: &ResolverOpts,
-        hosts: &Arc<Hosts>,
-    ) -> Result<Self, NetError> {
+    fn new(config: &ResolverConfig, options: &ResolverOpts) -> Result<Self, NetError> {
         let build_resolver = |strategy| {
             let provider = TimingProvider::default();
             let mut builder = Resolver::builder_with_config(config.clone(), provider);
             *builder.options_mut() = options.clone();
             builder.options_mut().ip_strategy = strategy;
-            let mut resolver = builder.build()?;
-            resolver.set_hosts(Arc::clone(hosts));
-            Ok::<_, NetError>(resolver)
+            builder.build()
         };
         Ok(Self {
             dual_stack: build_resolver(LookupIpStrategy::Ipv6AndIpv4)?,
@@ -203,6 +192,10 @@ impl Resolve for SystemResolver {
         family: Family,
     ) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>> {
         Box::pin(async move {
+            if let Some(result) = self.hosts.current().resolve(name, family) {
+                return result;
+            }
+
             let resolvers = self.resolvers.current();
             let resolvers = resolvers.as_ref().as_ref().map_err(|error| {
                 let message =
@@ -215,7 +208,7 @@ impl Resolve for SystemResolver {
             let results =
                 self.health.run_with_health_check(lookup, resolvers.send_test_query()).await;
             let has_valid_response = results.iter().any(|result| match result {
-                Ok(ips) => !is_from_hosts_file(ips),
+                Ok(_) => true,
                 Err(error) => response_code(error).is_some_and(is_valid_response),
             });
             if has_valid_response && !is_resolved_locally(name) {
@@ -278,15 +271,6 @@ fn response_code(error: &NetError) -> Option<ResponseCode> {
         _ => None,
     }
 }
-
-/// Returns `true` if the addresses came from the hosts file, whose records have the maximum TTL. A
-/// real DNS response with that TTL also matches, which only means that it isn't recorded as a sign
-/// of a healthy name server.
-fn is_from_hosts_file(ips: &LookupIp) -> bool {
-    ips.as_lookup().answers().iter().all(|record| record.ttl == MAX_TTL)
-}
-
-const MAX_TTL: u32 = 86_400;
 
 /// Returns `true` if hickory resolves `name` without querying a server (RFC 6761, RFC 7686).
 fn is_resolved_locally(name: &str) -> bool {
@@ -371,6 +355,7 @@ mod tests {
     use super::*;
     use hickory_resolver::net::NoRecords;
     use hickory_resolver::proto::op::Query;
+    use std::sync::Arc;
 
     #[test]
     fn most_informative_lookup_failure_is_reported() {

@@ -23,7 +23,7 @@ pub struct NameServers {
 impl NameServers {
     /// Reads the name servers from `resolv.conf`. Their responses are recorded in `health`.
     pub fn from_system(health: NameServerHealth) -> Self {
-        Self { servers: WatchedFile::new(&[Path::new(RESOLV_CONF)], read_resolv_conf), health }
+        Self { servers: WatchedFile::new(Path::new(RESOLV_CONF), read_resolv_conf), health }
     }
 
     /// Uses a fixed list of servers instead of `resolv.conf`.
@@ -156,7 +156,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let file = dir.path().join("resolv.conf");
         std::fs::write(&file, format!("nameserver {METADATA_IP}\n")).expect("written");
-        let servers = WatchedFile::new(&[&file], read_resolv_conf);
+        let servers = WatchedFile::new(&file, read_resolv_conf);
         let name_servers = NameServers { servers, health: NameServerHealth::default() };
         let addresses = name_servers.for_family(Family::Any).expect("a name server");
         assert_eq!(addresses, [SocketAddr::new(METADATA_IP.parse().expect("an address"), 53)]);
