@@ -16,6 +16,7 @@ const CAP_DIGEST_AUTH: &str = "http:digest";
 const CAP_ASSERTION_VARIABLES_V2: &str = "assert:facts-2";
 const CAP_BODY_HASH: &str = "http:body-hash";
 const CAP_NODE_HEADER: &str = "http:node-header";
+const CAP_PROXY_AUTHORIZATION: &str = "http:proxy-authorization";
 const CAP_REDIRECTS_WITHIN: &str = "http:redirects-within";
 const CAP_EACH_ADDRESS: &str = "network:each-address";
 const CAP_GRPC_METADATA: &str = "grpc:metadata";
@@ -30,7 +31,7 @@ const CAP_APIS_V1: &str = "apis:1";
 const CAP_APIS_V2: &str = "apis:2";
 
 /// All feature capabilities. Agents of the current version support every one.
-pub const FEATURES: [&str; 14] = [
+pub const FEATURES: [&str; 15] = [
     CAP_APIS_V1,
     CAP_APIS_V2,
     CAP_ASSERTION_VARIABLES_V2,
@@ -45,6 +46,7 @@ pub const FEATURES: [&str; 14] = [
     CAP_GRAPHQL_OPERATION,
     CAP_UDP_RETRANSMIT,
     CAP_WARN_ASSERT,
+    CAP_PROXY_AUTHORIZATION,
 ];
 
 impl MonitorSpec {
@@ -63,6 +65,8 @@ impl MonitorSpec {
                 .is_ok_and(|expression| expression.newer_variables().next().is_some())
         };
         let uses_newer_variables = self.assert.iter().any(has_newer_variables);
+        let sends_proxy_authorization =
+            self.http.headers.keys().any(|name| name.eq_ignore_ascii_case("proxy-authorization"));
         let compares_bodies = self.agree.contains(&Aspect::Body);
         let selects_operation =
             self.http.graphql.as_ref().is_some_and(|graphql| graphql.operation_name.is_some());
@@ -77,6 +81,7 @@ impl MonitorSpec {
             (CAP_UDP_RETRANSMIT, self.udp.retransmit),
             (CAP_WARN_ASSERT, !warn.assert.is_empty()),
             (CAP_NODE_HEADER, self.http.node_header.is_some()),
+            (CAP_PROXY_AUTHORIZATION, sends_proxy_authorization),
             (CAP_EACH_ADDRESS, self.network.each_address),
             (CAP_GRPC_METADATA, !self.grpc.metadata.is_empty()),
             (CAP_APIS_V1, self.requires_apis_v1()),

@@ -129,10 +129,12 @@ impl RequestTemplate {
     /// Returns the parts of the request to sign.
     ///
     /// Only the monitor's custom headers (those marked as sensitive) are signed, because proxies
-    /// may modify the others.
+    /// may modify the others. A proxy also removes `Proxy-Authorization`.
     pub(super) fn signed_parts<'a>(&'a self, hop: &'a Hop) -> sigv4::Request<'a> {
         let is_sent = |name: &HeaderName| {
-            name != COOKIE && (hop.include_body || !BODY_HEADERS.contains(name))
+            name != COOKIE
+                && name != PROXY_AUTHORIZATION
+                && (hop.include_body || !BODY_HEADERS.contains(name))
         };
         let custom_headers =
             self.headers.iter().filter(|(name, value)| value.is_sensitive() && is_sent(name));
