@@ -16,9 +16,12 @@ pub use link::{Link, ProxyVariables, Transport};
 use hyperverge_platform::{config_file, environment};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::settings::{Override, SettingsError, merge_layers};
 use serde::{Deserialize, Serialize};
+use std::fmt::Display;
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use variables::Variables;
 
@@ -150,7 +153,7 @@ impl Config {
     pub fn load(file: Option<&Path>) -> Result<Self, ConfigError> {
         let is_explicit = file.is_some();
         let path = file.unwrap_or(Path::new(DEFAULT_FILE));
-        let text = match std::fs::read_to_string(path) {
+        let text = match hyperverge_platform::text::read_file(path) {
             Ok(text) => Some(text),
             Err(error) if !is_explicit && error.kind() == std::io::ErrorKind::NotFound => None,
             Err(source) => return Err(ConfigError::Read { path: path.to_owned(), source }),
@@ -229,7 +232,6 @@ impl Config {
 
         let Limits { max_probes_in_flight, max_probes_per_target, spool_bytes, spool_age } =
             &self.limits;
-        let probe_range = 1..=100_000;
         let registries = self.domains.registries.trim();
         let rules = [
             (
@@ -238,35 +240,28 @@ impl Config {
                 "must be a URL, or empty",
             ),
             (self.state_dir.is_absolute(), "state_dir", "must be an absolute path"),
-            (
-                probe_range.contains(max_probes_in_flight),
-                "limits.max_probes_in_flight",
-                "must be between 1 and 100000",
-            ),
-            (
-                probe_range.contains(max_probes_per_target),
-                "limits.max_probes_per_target",
-                "must be between 1 and 100000",
-            ),
-            (
-                (8 * 1024 * 1024..=1 << 40).contains(spool_bytes),
-                "limits.spool_bytes",
-                "must be between 8388608 (8 MiB) and 1099511627776 (1 TiB)",
-            ),
-            (
-                (60_000..=366 * 86_400_000).contains(&spool_age.as_millis()),
-                "limits.spool_age",
-                "must be between 1m and 366d",
-            ),
-            (
-                (1..=256).contains(&self.runtime.workers),
-                "runtime.workers",
-                "must be between 1 and 256",
-            ),
         ];
         let violations = rules.into_iter().filter(|(is_valid, ..)| !is_valid);
         problems.extend(violations.map(|(_, key, text)| invalid_value(key, text)));
+
+        let spool_age_range = Span::from_secs(60)..=Span::from_secs(366 * 86_400);
+        let range_errors = [
+            out_of_range("limits.max_probes_in_flight", *max_probes_in_flight, 1..=100_000),
+            out_of_range("limits.max_probes_per_target", *max_probes_per_target, 1..=100_000),
+            out_of_range("limits.spool_bytes", *spool_bytes, 8 * 1024 * 1024..=1 << 40),
+            out_of_range("limits.spool_age", *spool_age, spool_age_range),
+            out_of_range("runtime.workers", self.runtime.workers, 1..=256),
+        ];
+        problems.extend(range_errors.into_iter().flatten());
     }
+}
+
+fn out_of_range<T: PartialOrd + Display>(
+    key: &'static str,
+    value: T,
+    range: RangeInclusive<T>,
+) -> Option<ConfigError> {
+    FieldProblem::out_of_range(key, value, range).map(|problem| invalid_value(key, problem.rule))
 }
 
 fn invalid_value(key: &'static str, message: impl Into<String>) -> ConfigError {

@@ -73,8 +73,14 @@ const STRING_FIELDS: &[&str] = &[
 ];
 /// Fields that are lists of strings, so that items such as the phone number `+4930123` or the
 /// region `no` aren't coerced.
-const STRING_LIST_FIELDS: &[&str] =
-    &["regions", "notify", "depends_on", "http.auth.oauth2.scopes", "config.to"];
+const STRING_LIST_FIELDS: &[&str] = &[
+    "regions",
+    "notify",
+    "depends_on",
+    "http.auth.oauth2.scopes",
+    "config.to",
+    "heartbeat.methods",
+];
 /// Maps with user-defined keys, which may themselves contain dots.
 const MAP_FIELDS: &[&str] = &["labels", "measure", "headers", "metadata"];
 

@@ -3,14 +3,16 @@
 //! Every parser in this crate returns a list of these errors. The API returns them as problem
 //! details (RFC 9457), the CLI prints them, and the agent protocol includes them in rejections.
 //!
-//! Messages must never quote the input. Field names are included only if they do not look like
-//! secrets, which [`FieldProblem::new`] enforces.
+//! A message quotes the input only if it is a quantity, such as a number or duration, because text
+//! may be a secret. Field names are included only if they do not look like secrets, which
+//! [`FieldProblem::new`] enforces.
 
 mod name;
 
 pub(crate) use name::redact_path;
 
 use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
 
 /// A validation error for one field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +28,17 @@ impl FieldProblem {
     /// Creates an error for `field`, redacting any part of the path that could be a secret.
     pub fn new(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
         Self { field: redact_path(field.as_ref()), rule: rule.into() }
+    }
+
+    /// Returns an error that gives `value` and `range`, if the quantity `value` is outside `range`.
+    pub fn out_of_range<T>(field: &str, value: T, range: RangeInclusive<T>) -> Option<Self>
+    where
+        T: PartialOrd + std::fmt::Display,
+    {
+        (!range.contains(&value)).then(|| {
+            let (min, max) = range.into_inner();
+            Self::new(field, format!("must be between {min} and {max}, not {value}"))
+        })
     }
 }
 

@@ -193,7 +193,11 @@ impl Layers {
             let Some(default) = lookup_mut(&mut single_override_table, key) else { continue };
             let default = std::mem::replace(default, value.clone());
             if let Err(error) = Value::Table(single_override_table).try_into::<T>() {
-                let message = error.message();
+                let message = match value.as_integer() {
+                    Some(number @ ..0) => format!("must be 0 or more, not {number}"),
+                    Some(number) => format!("is too large ({number})"),
+                    None => error.message().to_owned(),
+                };
                 self.problems.push(SettingsError::Value(format!("{source_name}: {key} {message}")));
                 *value = default;
             }
@@ -392,7 +396,7 @@ mod tests {
             "a.toml: server.listen must be a quoted string",
             "a.toml: unknown key `server.lisen`",
             "HYPERVERGE_STATE_DRI: unknown key `state_dri`",
-            "a.toml: server.workers invalid value",
+            "a.toml: server.workers must be 0 or more, not -1",
         ] {
             assert!(text.contains(expected), "{text}");
         }

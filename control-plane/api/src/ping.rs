@@ -1,19 +1,25 @@
-//! `/ping/{key}`, which receives heartbeat pings from jobs by GET or POST.
+//! `/ping/{key}`, which receives heartbeat pings from jobs by GET, HEAD or POST.
 
 use super::{Api, Problem};
 use crate::limits::{JOB_LOG_TAIL_BYTES, MAX_JOB_LOG_READ_BYTES};
 use axum::Router;
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Request, State};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use http::Method;
+use http::header::ALLOW;
 use http_body_util::BodyExt;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::heartbeat::{PingKind, redact_log};
+use hyperverge_control_core::heartbeat::{PingKind, is_preview_header, redact_log};
 use hyperverge_control_services::evaluation::record_ping;
 use hyperverge_control_store::heartbeats::{self, JobReport};
 use hyperverge_control_store::job_spool::{JobSpool, SpooledReport};
+use hyperverge_control_store::states;
+use hyperverge_protocol::probes::heartbeat::HeartbeatOptions;
 
 const OK_BODY: &str = "OK\n";
+const PREVIEW_BODY: &str = "Ignored: a link preview or prefetch is not a ping. Use POST instead.\n";
 /// The error message for an unrecognised final path segment.
 const INVALID_SUFFIX_MESSAGE: &str = "must be start, fail, log or an exit code";
 
@@ -23,14 +29,14 @@ pub(super) fn router() -> Router<Api> {
         .route("/ping/{key}/{what}", get(ping_with_status).post(ping_with_status))
 }
 
-async fn ping_success(api: State<Api>, Path(key): Path<String>, body: Body) -> PingResult {
-    handle_ping(api, &key, PingKind::Success, None, body).await
+async fn ping_success(api: State<Api>, Path(key): Path<String>, request: Request) -> PingResult {
+    handle_ping(api, &key, PingKind::Success, None, request).await
 }
 
 async fn ping_with_status(
     api: State<Api>,
     Path((key, suffix)): Path<(String, String)>,
-    body: Body,
+    request: Request,
 ) -> PingResult {
     let (kind, exit_code) = match (suffix.to_ascii_lowercase().as_str(), suffix.parse::<i64>()) {
         ("start", _) => (PingKind::Start, None),
@@ -44,10 +50,10 @@ async fn ping_with_status(
             )));
         }
     };
-    handle_ping(api, &key, kind, exit_code, body).await
+    handle_ping(api, &key, kind, exit_code, request).await
 }
 
-type PingResult = Result<&'static str, Problem>;
+type PingResult = Result<Response, Problem>;
 
 /// Stores a ping and evaluates the monitor immediately, unless the ping has to be spooled to disk.
 async fn handle_ping(
@@ -55,8 +61,9 @@ async fn handle_ping(
     key: &str,
     kind: PingKind,
     exit_code: Option<i64>,
-    body: Body,
+    request: Request,
 ) -> PingResult {
+    let (head, body) = request.into_parts();
     let log = read_log_tail(body).await;
 
     // Look up the key in a read transaction, so that unknown keys never block writers.
@@ -64,6 +71,22 @@ async fn handle_ping(
     let heartbeat_ids = heartbeats::find_by_key(&mut read_tx, key).await?;
     let job @ (organisation_id, monitor_id) =
         heartbeat_ids.ok_or_else(|| Problem::not_found("heartbeat monitor"))?;
+
+    let is_preview = head.method != Method::POST
+        && head
+            .headers
+            .iter()
+            .any(|(name, value)| is_preview_header(name.as_str(), value.as_bytes()));
+    if is_preview {
+        return Ok(PREVIEW_BODY.into_response());
+    }
+    if let Some((.., spec)) =
+        states::load_specs(&mut read_tx, organisation_id, &[monitor_id]).await?.pop()
+        && let Some(rejection) = reject_method(&spec.heartbeat, &head.method)
+    {
+        return Ok(rejection);
+    }
+
     let received_at = read_tx.now().await?;
     let log = redact_log(&log, key);
     drop(read_tx);
@@ -90,7 +113,20 @@ async fn handle_ping(
     if summary.queued_notifications > 0 {
         api.shared.wake_signals.correlator.notify_one();
     }
-    Ok(OK_BODY)
+    Ok(OK_BODY.into_response())
+}
+
+/// Returns an error response if `heartbeat.methods` excludes `method`.
+fn reject_method(options: &HeartbeatOptions, method: &Method) -> Option<Response> {
+    let allowed: Vec<_> = options.methods.iter().map(|method| method.as_str()).collect();
+    if allowed.is_empty() || allowed.contains(&method.as_str()) {
+        return None;
+    }
+    let problem = Problem::method_not_allowed(format!(
+        "this monitor's heartbeat.methods allows pings by {}, not {method}",
+        allowed.join(" or ")
+    ));
+    Some(([(ALLOW, allowed.join(", "))], problem).into_response())
 }
 
 /// Spools the ping for the `job_reports` task to process later.
@@ -101,7 +137,7 @@ async fn spool_ping(api: &Api, spool: &JobSpool, report: SpooledReport) -> PingR
         ));
     }
     api.shared.wake_signals.heartbeat_pings.notify_one();
-    Ok(OK_BODY)
+    Ok(OK_BODY.into_response())
 }
 
 /// Returns the end of the job's log, which usually contains the error. An oversized log is

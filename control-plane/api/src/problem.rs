@@ -29,6 +29,7 @@ use http::{HeaderValue, StatusCode};
 use hyperverge_api_types::ProblemBody;
 use hyperverge_control_store::StoreError;
 use hyperverge_protocol::problem::FieldProblem;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -79,6 +80,19 @@ impl Problem {
         Self::invalid(vec![FieldProblem::new(field, message)])
     }
 
+    /// Returns the quantity `value`, or a 422 error if it is outside `range`.
+    pub(crate) fn require_range<T>(
+        field: &str,
+        value: T,
+        range: RangeInclusive<T>,
+    ) -> Result<T, Self>
+    where
+        T: Copy + PartialOrd + std::fmt::Display,
+    {
+        FieldProblem::out_of_range(field, value, range)
+            .map_or(Ok(value), |problem| Err(Self::invalid(vec![problem])))
+    }
+
     /// Creates a 401 Unauthorized error.
     pub fn unauthenticated(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::UNAUTHORIZED, detail)
@@ -107,6 +121,11 @@ impl Problem {
     /// Creates a 404 problem for a path segment that is not a valid ID.
     pub(crate) fn invalid_path_id() -> Self {
         Self::new(StatusCode::NOT_FOUND, "resource not found; the ID in the path must be a UUID")
+    }
+
+    /// Creates a 405 error. The caller must add the `Allow` header.
+    pub(crate) fn method_not_allowed(detail: String) -> Self {
+        Self::new(StatusCode::METHOD_NOT_ALLOWED, detail)
     }
 
     /// Creates a 408 error for a request that the client was too slow to send.

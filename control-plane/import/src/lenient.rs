@@ -127,9 +127,12 @@ impl<'a> LenientDeserializer<'a> {
     }
 
     fn coerce_integer(&self, max: u32) -> Result<u32, Error> {
-        let is_valid = |number: &f64| number.fract() == 0.0 && (0.0..=max.into()).contains(number);
-        let error = || Error::custom(format!("must be a whole number between 0 and {max}"));
-        self.coerce_number().filter(is_valid).map(|number| number as u32).ok_or_else(error)
+        let rule = format!("must be a whole number between 0 and {max}");
+        let number = self.coerce_number().ok_or_else(|| Error::custom(&rule))?;
+        let is_valid = number.fract() == 0.0 && (0.0..=max.into()).contains(&number);
+        is_valid
+            .then_some(number as u32)
+            .ok_or_else(|| Error::custom(format!("{rule}, not {number}")))
     }
 }
 

@@ -244,7 +244,7 @@ scrape_configs:
     websocket: { headers: { A: b }, send: hi, expect: ho } }
 "#;
     let report = [
-        "module hops: `icmp.ttl` must be a whole number between 0 and 255",
+        "module hops: `icmp.ttl` must be a whole number between 0 and 255, not 300",
         "hops a.example: monitor skipped: the module `hops` is missing or invalid",
         "web: the `dns_sd_configs` option",
     ];

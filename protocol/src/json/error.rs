@@ -1,7 +1,7 @@
 //! Converts Serde errors into actionable messages that identify the offending field.
 //!
 //! Unlike Serde's messages, these never quote the value. It may be a secret entered in the wrong
-//! field, and errors end up in logs, tickets and screenshots.
+//! field, and errors end up in logs, tickets and screenshots. Only [`super::quantity`] adds a value.
 
 use super::node::PathSegment;
 use super::unknown;
@@ -19,7 +19,7 @@ pub(super) struct DeserializeError {
     /// The path to the value, innermost segment first.
     path: Vec<PathSegment>,
     pub(super) field: Option<(FieldErrorKind, String)>,
-    message: String,
+    pub(super) message: String,
 }
 
 /// The ways in which an object's set of fields can be wrong.

@@ -7,6 +7,7 @@
 
 mod error;
 mod node;
+mod quantity;
 mod reader;
 mod trimmed;
 mod unknown;
@@ -151,7 +152,11 @@ impl Document {
                 path.starts_with(reported_path) || reported_path.starts_with(&path)
             };
             if !reported_paths.iter().any(overlaps) {
-                problems.push(error.to_problem());
+                let mut problem = error.to_problem();
+                if let Some(value) = self.node.get_mut(&path).filter(|_| error.field.is_none()) {
+                    quantity::append_value(&mut problem.rule, value);
+                }
+                problems.push(problem);
                 reported_paths.push(path);
             }
             if problems.len() >= MAX_ERRORS || !repair(&mut self.node, &error) {
@@ -180,6 +185,13 @@ fn repair(document: &mut Node, error: &DeserializeError) -> bool {
                 fields.retain(|(field, _)| field != name || std::mem::take(&mut is_first));
             }
         }
+        return true;
+    }
+
+    if let Some(max) = quantity::integer_max(&error.message).map(|max| Node::Number(max.into()))
+        && let Some(value) = document.get_mut(&path).filter(|value| **value != max)
+    {
+        *value = max;
         return true;
     }
 
@@ -237,6 +249,15 @@ pub fn merge_problems(
             .strip_prefix(parent)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     };
+
+    for problem in &mut problems {
+        let mut same_field = new_problems.iter().filter(|new| new.field == problem.field);
+        if let Some(rule) =
+            same_field.find_map(|new| quantity::narrow_range(&problem.rule, &new.rule))
+        {
+            problem.rule = rule;
+        }
+    }
 
     let reported_fields: Vec<String> =
         problems.iter().map(|problem| problem.field.clone()).collect();
@@ -302,7 +323,7 @@ mod tests {
             error_messages(json),
             [
                 "nmae is not a known field; did you mean `name`?",
-                "count must be a whole number between 0 and 255",
+                "count must be a whole number between 0 and 255, not 300",
                 "labels.a must be a string, not a whole number",
                 "steps[0].send must be a string, not a whole number",
                 "steps[1] must have exactly one field, `send` or `hang_up`",
@@ -324,7 +345,7 @@ mod tests {
             error_messages(r#"{"name": "a", "name": "b", "count": -1}"#),
             [
                 "name must not be specified more than once",
-                "count must be a whole number between 0 and 255"
+                "count must be a whole number between 0 and 255, not -1"
             ]
         );
         assert_eq!(

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 
 /// Allowed thresholds in percent. Detecting a lower rate needs more checks than a monitor retains,
 /// and a higher rate is effectively a full outage.
-const THRESHOLD_RANGE: RangeInclusive<u8> = 5..=90;
+const THRESHOLD_RANGE: RangeInclusive<Percentage> = Percentage(5)..=Percentage(90);
 
 /// Detection of intermittent failures. Set to `false` to disable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl Default for FailureThresholds {
 fn deserialize_threshold<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Percentage, D::Error> {
-    const ERROR_MESSAGE: &str = "must be a whole percentage, such as \"10%\"";
+    const ERROR_MESSAGE: &str = "must be a whole percentage from 5% to 90%, such as \"10%\"";
     Percentage::deserialize(deserializer).map_err(|_| D::Error::custom(ERROR_MESSAGE))
 }
 
@@ -54,21 +54,13 @@ impl FailureRate {
         let Some(FailureThresholds { degraded, down }) = self.0 else { return };
         let degraded_field = "policy.failure_rate.degraded";
         let down_field = "policy.failure_rate.down";
-        problems.require(
-            THRESHOLD_RANGE.contains(&degraded.0),
-            degraded_field,
-            "must be between 5% and 90%",
-        );
-        problems.require(
-            THRESHOLD_RANGE.contains(&down.0),
-            down_field,
-            "must be between 5% and 90%",
-        );
-        let is_in_order = degraded.0 <= down.0 || !THRESHOLD_RANGE.contains(&down.0);
+        problems.require_range(degraded_field, degraded, THRESHOLD_RANGE);
+        problems.require_range(down_field, down, THRESHOLD_RANGE);
+        let is_in_order = degraded <= down || !THRESHOLD_RANGE.contains(&down);
         problems.require(
             is_in_order,
             degraded_field,
-            format!("must be at most {down_field} ({down})"),
+            format!("must be at most {down_field} ({down}), not {degraded}"),
         );
     }
 }

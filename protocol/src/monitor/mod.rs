@@ -52,7 +52,7 @@ pub use options::{
     IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls,
     Step, TcpOptions, TlsOptions, TlsVersion,
 };
-pub use percentage::{Percentage, Share};
+pub use percentage::{EXPIRY_FIELD_PAIRS, Percentage, Share};
 pub use status::StatusRange;
 pub(crate) use status::deserialize_ranges as status_ranges;
 pub use trace::{sends_traceparent, trace_link};

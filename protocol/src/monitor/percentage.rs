@@ -6,13 +6,14 @@ use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 
 /// A whole-number percentage, written as a string such as `"25%"`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, pattern = "^[0-9]{1,2}%$", example = "25%"))]
 #[cfg_attr(feature = "openapi", schema(as = Share))]
 pub struct Percentage(pub u8);
 
-const ERROR_MESSAGE: &str = "must be a percentage of the certificate's lifetime, such as \"25%\"";
+const ERROR_MESSAGE: &str =
+    "must be a percentage of the certificate's lifetime from 1% to 90%, such as \"25%\"";
 
 impl fmt::Display for Percentage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -39,7 +40,7 @@ impl<'de> Deserialize<'de> for Percentage {
 ///
 /// Released clients expect `*_days` to be a number, so a percentage given there is moved to the
 /// counterpart.
-const EXPIRY_FIELD_PAIRS: [(&str, &str); 2] =
+pub const EXPIRY_FIELD_PAIRS: [(&str, &str); 2] =
     [("certificate_days", "certificate_share"), ("chain_days", "chain_share")];
 
 /// Moves percentages from `*_days` fields to the corresponding `*_share` fields.

@@ -69,14 +69,18 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
     problems.require(
         spec.interval.0 >= MIN_INTERVAL,
         "interval",
-        "must be at least 1h for domain checks, because registries rate limit frequent queries",
+        format!(
+            "must be at least 1h for domain checks, not {}, because registries rate limit frequent \
+             queries",
+            spec.interval
+        ),
     );
 
     for (field, days) in [
         ("domain.expect_days", spec.domain.expect_days),
         ("domain.warn_days", spec.domain.warn_days),
     ] {
-        problems.require(days <= MAX_THRESHOLD_DAYS, field, "must be at most 3650");
+        problems.require_range(field, days, 0..=MAX_THRESHOLD_DAYS);
     }
     if let Some(Err(error)) = spec.domain.server.as_deref().map(parse_url) {
         problems.require(false, "domain.server", error.to_string());

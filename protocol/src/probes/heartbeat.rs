@@ -4,6 +4,7 @@ use super::{ProbeKind, ReasonInfo, TargetFormat};
 use crate::duration::Span;
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Maximum value of `grace` and `max_run`.
@@ -47,6 +48,30 @@ pub struct HeartbeatOptions {
     pub warn_after: Option<Span>,
     /// How long a started job can run without reporting completion before the monitor is `down`.
     pub max_run: Span,
+    /// The HTTP methods that count as a ping. If omitted or empty, all three are accepted.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub methods: BTreeSet<PingMethod>,
+}
+
+/// An HTTP method that a job can send pings with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub enum PingMethod {
+    Get,
+    Head,
+    Post,
+}
+
+impl PingMethod {
+    /// Returns the method as it appears in the request line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Get => "GET",
+            Self::Head => "HEAD",
+            Self::Post => "POST",
+        }
+    }
 }
 
 impl Default for HeartbeatOptions {
@@ -57,6 +82,7 @@ impl Default for HeartbeatOptions {
             grace: Span::from_secs(300),
             warn_after: None,
             max_run: Span::from_secs(3_600),
+            methods: BTreeSet::new(),
         }
     }
 }
@@ -82,18 +108,18 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         "requires heartbeat.cron to be set",
     );
 
-    for (field, span) in [
-        ("heartbeat.grace", options.grace),
-        ("heartbeat.max_run", options.max_run),
-        ("heartbeat.warn_after", options.warn_after.unwrap_or(options.grace)),
-    ] {
-        problems.require(span.0 <= MAX_DURATION, field, "must be at most 7d");
+    for (field, span) in
+        [("heartbeat.grace", options.grace), ("heartbeat.max_run", options.max_run)]
+    {
+        problems.require_range(field, span, Span::from_secs(0)..=Span(MAX_DURATION));
     }
-    problems.require(
-        options.warn_after.is_none_or(|warn_after| warn_after < options.grace),
-        "heartbeat.warn_after",
-        format!("must be less than heartbeat.grace ({})", options.grace),
-    );
+    if let Some(warn_after) = options.warn_after {
+        problems.require(
+            warn_after < options.grace,
+            "heartbeat.warn_after",
+            format!("must be less than heartbeat.grace ({}), not {warn_after}", options.grace),
+        );
+    }
 
     for (field, is_set) in [
         ("regions", !spec.runs_in_all_regions()),

@@ -109,13 +109,11 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require(
             limits.offset.is_none_or(|offset| !offset.0.is_zero()),
             &format!("{section}.offset"),
-            "must be greater than 0",
+            "must be greater than 0, not 0s",
         );
-        problems.require(
-            limits.stratum.is_none_or(|stratum| (1..=STRATUM_MAX).contains(&stratum)),
-            &format!("{section}.stratum"),
-            "must be between 1 and 15",
-        );
+        if let Some(stratum) = limits.stratum {
+            problems.require_range(&format!("{section}.stratum"), stratum, 1..=STRATUM_MAX);
+        }
     }
 }
 

@@ -170,7 +170,8 @@ fn invalid_dns_expectations_are_rejected() {
     );
 
     for ttl in ["0s", "500ms", "1500ms", "2147483648s", "100000d"] {
-        let expected = "must be a whole number of seconds between 1s and 2147483647s";
+        let expected =
+            format!("must be a whole number of seconds between 1s and 2147483647s, not {ttl}");
         assert_rejected(expect(json!({ "ttl": ttl })), &format!("expect.ttl {expected}"));
         assert_rejected(json!({ "warn": { "ttl": ttl } }), &format!("warn.ttl {expected}"));
     }

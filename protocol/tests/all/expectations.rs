@@ -71,7 +71,7 @@ fn invalid_status_codes_are_rejected() {
             "status",
             json!(["99"]),
             "expect.status[0] must be an HTTP status code (100 to 599) or a range, such as 204, \
-             200-299 or 2xx",
+             200-299 or 2xx, not 99",
         ),
         (
             Kind::Http,
@@ -86,51 +86,57 @@ fn invalid_status_codes_are_rejected() {
 #[test]
 fn out_of_range_numbers_are_rejected() {
     assert_rejected([
-        (Kind::Http, "expect", "latency", json!("0s"), "expect.latency must be greater than 0"),
+        (
+            Kind::Http,
+            "expect",
+            "latency",
+            json!("0s"),
+            "expect.latency must be between 1ms and the timeout (10s), not 0s",
+        ),
         (
             Kind::Http,
             "expect",
             "latency",
             json!("-1s"),
-            "expect.latency must be a duration such as 500ms, 30s, 5m or 1h30m",
+            "expect.latency must be a duration such as 500ms, 30s, 5m or 1h30m, not -1s",
         ),
         (
             Kind::Http,
             "warn",
             "latency",
             json!("11s"),
-            "warn.latency must not exceed the timeout (10s)",
+            "warn.latency must be between 1ms and the timeout (10s), not 11s",
         ),
         (
             Kind::Http,
             "expect",
             "certificate_days",
             json!(0),
-            "expect.certificate_days must be between 1 and 3650",
+            "expect.certificate_days must be between 1 and 3650, not 0",
         ),
         (
             Kind::Tls,
             "expect",
             "chain_days",
             json!(3_651),
-            "expect.chain_days must be between 1 and 3650",
+            "expect.chain_days must be between 1 and 3650, not 3651",
         ),
         (
             Kind::Tls,
             "warn",
             "certificate_days",
             json!(-1),
-            "warn.certificate_days must be a whole number between 0 and 4294967295",
+            "warn.certificate_days must be between 1 and 3650, not -1",
         ),
-        (Kind::Icmp, "expect", "loss", json!(100), "expect.loss must be between 0 and 99"),
+        (Kind::Icmp, "expect", "loss", json!(100), "expect.loss must be between 0 and 99, not 100"),
+        (Kind::Icmp, "expect", "loss", json!(256), "expect.loss must be between 0 and 99, not 256"),
         (
             Kind::Icmp,
-            "expect",
-            "loss",
-            json!(256),
-            "expect.loss must be a whole number between 0 and 255",
+            "warn",
+            "jitter",
+            json!("0s"),
+            "warn.jitter must be between 1ms and the timeout (10s), not 0s",
         ),
-        (Kind::Icmp, "warn", "jitter", json!("0s"), "warn.jitter must be greater than 0"),
         (
             Kind::Icmp,
             "expect",

@@ -12,6 +12,7 @@ mod expression;
 mod expression_random;
 mod golden;
 mod monitor;
+mod monitor_secrets;
 mod monitor_tls;
 mod ntp;
 mod partial;

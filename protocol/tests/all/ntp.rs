@@ -35,10 +35,16 @@ fn ntp_target_must_be_host_with_optional_port() {
 #[test]
 fn out_of_range_thresholds_are_rejected() {
     for (limits, problem) in [
-        (json!({ "expect": { "offset": "0s" } }), "ntp.expect.offset must be greater than 0"),
-        (json!({ "warn": { "offset": "0s" } }), "ntp.warn.offset must be greater than 0"),
-        (json!({ "expect": { "stratum": 0 } }), "ntp.expect.stratum must be between 1 and 15"),
-        (json!({ "warn": { "stratum": 16 } }), "ntp.warn.stratum must be between 1 and 15"),
+        (
+            json!({ "expect": { "offset": "0s" } }),
+            "ntp.expect.offset must be greater than 0, not 0s",
+        ),
+        (json!({ "warn": { "offset": "0s" } }), "ntp.warn.offset must be greater than 0, not 0s"),
+        (
+            json!({ "expect": { "stratum": 0 } }),
+            "ntp.expect.stratum must be between 1 and 15, not 0",
+        ),
+        (json!({ "warn": { "stratum": 16 } }), "ntp.warn.stratum must be between 1 and 15, not 16"),
         (
             json!({ "expect": { "ofset": "1s" } }),
             "ntp.expect.ofset is not a known field; did you mean `offset`?",

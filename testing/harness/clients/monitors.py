@@ -236,6 +236,7 @@ MONITORS = [
             "grace": "20m",
             "warn_after": "10m",
             "max_run": "2h",
+            "methods": ["POST"],
         },
     ),
 ]

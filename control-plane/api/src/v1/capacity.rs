@@ -71,8 +71,8 @@ async fn capacity(
     let retention = &settings.retention;
     let fields = [("results_days", query.results_days), ("uptime_days", query.uptime_days)];
     for (field, days) in fields {
-        if days.is_some_and(|days| !RETENTION_DAYS_RANGE.contains(&days)) {
-            return Err(Problem::invalid_field(field, "must be between 1 and 3650"));
+        if let Some(days) = days {
+            Problem::require_range(field, days, RETENTION_DAYS_RANGE)?;
         }
     }
 

@@ -180,13 +180,7 @@ struct RequestedPeriod {
 
 impl HistoryQuery {
     fn resolve_period(&self, now: Timestamp) -> Result<RequestedPeriod, Problem> {
-        let days = self.days.unwrap_or(90);
-        if !(1..=MAX_UPTIME_DAYS).contains(&days) {
-            return Err(Problem::invalid_field(
-                "days",
-                format!("must be between 1 and {MAX_UPTIME_DAYS}"),
-            ));
-        }
+        let days = Problem::require_range("days", self.days.unwrap_or(90), 1..=MAX_UPTIME_DAYS)?;
         let first_day = now.floor(DAY) - (days - 1) * DAY;
         let range = self.from.map_or(first_day, Timestamp::from)
             ..self.to.map_or(now, |to| Timestamp::from(to).min(now));

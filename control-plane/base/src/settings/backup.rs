@@ -78,12 +78,8 @@ impl BackupSettings {
                 "is required for scheduled backups; set it, or remove the other [backup] settings",
             );
         }
-        validator.require(
-            (TimeDelta::from_secs(1)..=TimeDelta::from_days(31))
-                .contains(&self.schedule().interval),
-            "backup.interval",
-            "must be between 1s and 31d",
-        );
+        let max_interval = Span::from_secs(31 * 86_400);
+        validator.require_range(self.interval, Span::from_secs(1), max_interval, "backup.interval");
         let rule = "must be a time of day in UTC, such as 03:00";
         validator.require(self.time_of_day().is_some(), "backup.at", rule);
         validator.require_range(self.keep, 1, MAX_BACKUPS_KEPT, "backup.keep");

@@ -59,7 +59,7 @@ impl OrganisationSmtp {
             "host",
             "must be a hostname or IP address without a scheme or port, such as smtp.example.com",
         );
-        require(self.port != 0, "port", "must be between 1 and 65535");
+        require(self.port != 0, "port", "must be between 1 and 65535, not 0");
         require(
             parse_sender(&self.from).is_some(),
             "from",

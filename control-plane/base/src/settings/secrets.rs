@@ -104,8 +104,8 @@ impl SecretsSettings {
         let message = format!("must contain at most {MAX_SECRET_GRANTS} paths");
         validator.require(self.allow.len() <= MAX_SECRET_GRANTS, "secrets.allow", message);
 
-        let is_in_range = (1..=86_400).contains(&self.refresh.0.as_secs());
-        validator.require(is_in_range, "secrets.refresh", "must be between 1s and 24h");
+        let max_refresh = Span::from_secs(86_400);
+        validator.require_range(self.refresh, Span::from_secs(1), max_refresh, "secrets.refresh");
 
         for (url, key) in [
             (&self.vault_url, "secrets.vault_url"),

@@ -19,7 +19,8 @@ function fields(interval: string): string {
 export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
   const { data, isCurrent, error, reload } = useLoad("/monitors/{id}/heartbeat", { path: { id } }, 10);
   const { data: seen } = useLoad("/monitors/{id}/regions", { path: { id } }, 10);
-  const curl = "curl -fsS -m 10 -o /dev/null";
+  const methodFlag = { GET: "", HEAD: " -I", POST: " -d ''" }[monitor.heartbeat?.methods?.[0] ?? "GET"];
+  const curl = `curl -fsS -m 10 -o /dev/null${methodFlag}`;
   // The job does not wait for us, and its end is reported for as long as we may be away.
   const jobEnds = `${curl} --retry 10 --retry-connrefused ${data?.url}/$?`;
   const line = `${monitor.heartbeat?.cron ?? fields(monitor.interval ?? "")} ${curl} ${data?.url}/start; your-command; ${jobEnds}`;

@@ -62,12 +62,11 @@ impl FallbackSettings {
             );
             problems.push(FieldProblem::new("fallback", message));
         }
-        if !(MIN_DELAY..=MAX_DELAY).contains(&self.after) {
-            problems.push(FieldProblem::new(
-                "fallback.after",
-                format!("must be from {MIN_DELAY} to {MAX_DELAY}"),
-            ));
-        }
+        problems.extend(FieldProblem::out_of_range(
+            "fallback.after",
+            self.after,
+            MIN_DELAY..=MAX_DELAY,
+        ));
         if self.regions.len() > MAX_REGIONS {
             problems.push(FieldProblem::new(
                 "fallback.regions",

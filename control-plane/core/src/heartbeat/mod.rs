@@ -10,6 +10,7 @@ mod description;
 mod downtime;
 mod flood;
 mod maintenance;
+mod preview;
 mod schedule;
 
 use crate::assignment::Slots;
@@ -31,6 +32,7 @@ pub use carryover::Carryover;
 pub use crontab::Crontab;
 pub use downtime::REPORT_LOST;
 pub use flood::{RecoveryLimiter, StoredFault};
+pub use preview::is_preview_header;
 pub use schedule::{RECENT_PING_COUNT, validate_schedule};
 
 /// The placeholder region name for a job. This is not a valid name for a real region.

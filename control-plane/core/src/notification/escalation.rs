@@ -41,12 +41,16 @@ pub(super) fn validate(steps: &[EscalationStep]) -> Vec<FieldProblem> {
     let mut problems = Vec::new();
     for (index, step) in steps.iter().enumerate() {
         let error = if step.after.0.is_zero() || step.after > MAX_FOLLOW_UP_DELAY {
-            Some("must be more than 0s and at most 7d")
+            Some(format!("must be more than 0s and at most 7d, not {}", step.after))
         } else {
             let is_out_of_order = steps[..index].iter().any(|earlier| earlier.after >= step.after);
-            is_out_of_order.then_some(
-                "must be later than the previous step, because delays are measured from the first alert",
-            )
+            is_out_of_order.then(|| {
+                format!(
+                    "must be later than the previous step, not {}, because delays are measured \
+                     from the first alert",
+                    step.after
+                )
+            })
         };
         problems.extend(
             error.map(|message| FieldProblem::new(format!("escalate[{index}].after"), message)),
@@ -61,6 +65,9 @@ pub(super) fn validate(steps: &[EscalationStep]) -> Vec<FieldProblem> {
 pub fn validate_reminder_interval(interval: Span) -> Option<FieldProblem> {
     let is_in_range = (MIN_REMINDER_INTERVAL..=MAX_FOLLOW_UP_DELAY).contains(&interval);
     (!is_in_range).then(|| {
-        FieldProblem::new("remind_every", "must be between 1m and 7d, or null for no reminders")
+        FieldProblem::new(
+            "remind_every",
+            format!("must be between 1m and 7d, or null for no reminders, not {interval}"),
+        )
     })
 }

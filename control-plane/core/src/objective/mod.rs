@@ -107,11 +107,9 @@ impl ObjectiveSpec {
                 .filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)),
         );
         problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
-        if self.latency.is_some_and(|latency| latency.0.is_zero() || latency > MAX_LATENCY) {
-            problems.push(FieldProblem::new(
-                "latency",
-                format!("must be between 1ms and {MAX_LATENCY}"),
-            ));
+        if let Some(latency) = self.latency {
+            let range = Span::from_millis(1)..=MAX_LATENCY;
+            problems.extend(FieldProblem::out_of_range("latency", latency, range));
         }
         if !self.notify.is_empty() {
             problems.extend(validate_channel_names(&self.notify, "notify"));

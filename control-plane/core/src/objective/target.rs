@@ -5,7 +5,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 
 const MILLION: i64 = 1_000_000;
-const EXPECTED_FORMAT: &str = "a percentage below 100 with at most 4 decimals, such as 99.9";
+const EXPECTED_FORMAT: &str =
+    "a percentage below 100 and above 1, with at most 4 decimals, such as 99.9";
 
 /// The percentage of time for which the monitors must be healthy. `"99.9 %"` and `0.999` are both
 /// accepted as `99.9`.

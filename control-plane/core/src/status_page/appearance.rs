@@ -81,11 +81,9 @@ impl Appearance {
         if self.colour.is_some() && self.colour().is_none() {
             problems.push(FieldProblem::new("colour", "must be a hex colour, such as #0a7c5a"));
         }
-        if self.outage_delay > Some(MAX_OUTAGE_DELAY) {
-            problems.push(FieldProblem::new(
-                "outage_delay",
-                format!("must be at most {MAX_OUTAGE_DELAY}"),
-            ));
+        if let Some(delay) = self.outage_delay {
+            let range = Span::from_secs(0)..=MAX_OUTAGE_DELAY;
+            problems.extend(FieldProblem::out_of_range("outage_delay", delay, range));
         }
 
         for (field, count, max) in [

@@ -105,7 +105,7 @@ fn check_expected_response(spec: &MonitorSpec, problems: &mut Problems) {
             problems.require(
                 is_whole_seconds && (1..=limits::MAX_DNS_TTL_SECS).contains(&ttl.0.as_secs()),
                 field,
-                "must be a whole number of seconds between 1s and 2147483647s",
+                format!("must be a whole number of seconds between 1s and 2147483647s, not {ttl}"),
             );
         }
     }

@@ -72,12 +72,7 @@ fn check_latency(spec: &MonitorSpec, problems: &mut Problems) {
         ("warn.first_byte", spec.warn.first_byte),
     ] {
         let Some(latency) = latency else { continue };
-        problems.require(!latency.0.is_zero(), field, "must be greater than 0");
-        problems.require(
-            latency <= spec.timeout(),
-            field,
-            format!("must not exceed the timeout ({})", spec.timeout()),
-        );
+        problems.require_within_timeout(field, latency, spec.timeout());
     }
 }
 
@@ -89,7 +84,7 @@ fn check_certificate_expiry(spec: &MonitorSpec, problems: &mut Problems) {
         ("warn.chain_days", spec.warn.chain_days),
     ] {
         let Some(days) = days else { continue };
-        problems.require((1..=3_650).contains(&days), field, "must be between 1 and 3650");
+        problems.require_range(field, days, 1..=3_650);
         problems.require(tls::uses_tls(spec), field, "is only supported for checks that use TLS");
     }
 
@@ -99,8 +94,8 @@ fn check_certificate_expiry(spec: &MonitorSpec, problems: &mut Problems) {
         ("warn.certificate_share", spec.warn.certificate_share),
         ("warn.chain_share", spec.warn.chain_share),
     ] {
-        let Some(Percentage(percent)) = percentage else { continue };
-        problems.require((1..=90).contains(&percent), field, "must be between 1% and 90%");
+        let Some(percentage) = percentage else { continue };
+        problems.require_range(field, percentage, Percentage(1)..=Percentage(90));
         problems.require(tls::uses_tls(spec), field, "is only supported for checks that use TLS");
     }
 }

@@ -11,11 +11,7 @@ use std::collections::BTreeSet;
 
 pub(crate) fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let http = &spec.http;
-    problems.require(
-        http.redirects <= limits::MAX_REDIRECTS,
-        "http.redirects",
-        "must be at most 10",
-    );
+    problems.require_range("http.redirects", http.redirects, 0..=limits::MAX_REDIRECTS);
     check_node_header(http, problems);
     check_headers(http, problems);
     check_version(spec, problems);
@@ -48,7 +44,7 @@ pub(super) fn check_shared(spec: &MonitorSpec, problems: &mut Problems) {
     problems.require(
         (1..=limits::MAX_BODY_LIMIT).contains(&(spec.http.body_limit as usize)),
         "http.body_limit",
-        "must be 1 to 16777216 bytes",
+        format!("must be 1 to 16777216 bytes, not {}", spec.http.body_limit),
     );
 
     if let Some(credentials) = &spec.http.auth {
@@ -153,7 +149,7 @@ fn check_proxy(spec: &MonitorSpec, text: &str, problems: &mut Problems) {
 }
 
 /// Headers that control message framing or routing, which only the agent may set.
-const FRAMING_HEADERS: [&str; 13] = [
+const FRAMING_HEADERS: [&str; 12] = [
     "connection",
     "content-length",
     "expect",
@@ -161,7 +157,6 @@ const FRAMING_HEADERS: [&str; 13] = [
     "http2-settings",
     "keep-alive",
     "proxy-authenticate",
-    "proxy-authorization",
     "proxy-connection",
     "te",
     "trailer",

@@ -19,9 +19,12 @@ pub(crate) mod tcp;
 mod tls;
 
 use super::{Kind, MonitorSpec, Quorum};
+use crate::duration::Span;
 use crate::limits;
 use crate::names::{NAME_RULE, is_slug};
 use crate::problem::FieldProblem;
+use std::fmt::Display;
+use std::ops::RangeInclusive;
 
 pub(super) fn check(spec: &MonitorSpec) -> Vec<FieldProblem> {
     let mut problems = Problems::default();
@@ -80,6 +83,22 @@ impl Problems {
             self.errors.push(FieldProblem::new(field, message));
         }
     }
+
+    /// Records an error in `field` if the quantity `value` is outside `range`.
+    pub(crate) fn require_range<T: PartialOrd + Display>(
+        &mut self,
+        field: &str,
+        value: T,
+        range: RangeInclusive<T>,
+    ) {
+        self.errors.extend(FieldProblem::out_of_range(field, value, range));
+    }
+
+    /// Records an error in `field` if a check could never, or would always, exceed `threshold`.
+    fn require_within_timeout(&mut self, field: &str, threshold: Span, timeout: Span) {
+        let message = format!("must be between 1ms and the timeout ({timeout}), not {threshold}");
+        self.require(!threshold.0.is_zero() && threshold <= timeout, field, message);
+    }
 }
 
 fn check_name(spec: &MonitorSpec, problems: &mut Problems) {
@@ -93,23 +112,24 @@ fn check_name(spec: &MonitorSpec, problems: &mut Problems) {
 }
 
 fn check_interval_and_timeout(spec: &MonitorSpec, problems: &mut Problems) {
-    let interval = spec.interval.0;
-    problems.require(interval >= limits::INTERVAL_MIN, "interval", "must be at least 1s");
-    let max_interval = if spec.kind == Kind::Heartbeat { "366d" } else { "24h" };
-    problems.require(
-        interval <= spec.kind.longest_interval(),
-        "interval",
-        format!("must be at most {max_interval}"),
-    );
+    let interval_range = Span(limits::INTERVAL_MIN)..=Span(spec.kind.longest_interval());
+    problems.require_range("interval", spec.interval, interval_range);
 
     if let Some(timeout) = spec.timeout {
-        problems.require(timeout.0 >= limits::TIMEOUT_MIN, "timeout", "must be at least 100ms");
-        problems.require(timeout.0 <= limits::TIMEOUT_MAX, "timeout", "must be at most 60s");
-        problems.require(
-            timeout <= spec.interval,
-            "timeout",
-            format!("must not exceed the interval ({})", spec.interval),
-        );
+        let min = Span(limits::TIMEOUT_MIN);
+        let max = Span(limits::TIMEOUT_MAX);
+        if spec.interval > max {
+            problems.require_range("timeout", timeout, min..=max);
+        } else {
+            problems.require(
+                (min..=spec.interval).contains(&timeout),
+                "timeout",
+                format!(
+                    "must be between {min} and the interval ({}), not {timeout}",
+                    spec.interval
+                ),
+            );
+        }
     }
 }
 
@@ -144,42 +164,40 @@ fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
     for (field, consecutive_checks) in
         [("policy.fail_after", policy.fail_after), ("policy.recover_after", policy.recover_after)]
     {
-        problems.require(
-            (1..=limits::STREAK_MAX).contains(&consecutive_checks),
-            field,
-            "must be between 1 and 100",
-        );
+        problems.require_range(field, consecutive_checks, 1..=limits::STREAK_MAX);
     }
 
     if let Some(stale_after) = policy.stale_after {
         problems.require(
             stale_after.0 >= spec.interval.0 * 2 && stale_after.0 <= limits::INTERVAL_MAX * 7,
             "policy.stale_after",
-            "must be at least twice the interval and at most 7d",
+            format!("must be at least twice the interval and at most 7d, not {stale_after}"),
         );
     }
-    problems.require(
-        policy.notify_after.is_none_or(|delay| delay.0 <= limits::INTERVAL_MAX),
-        "policy.notify_after",
-        "must be at most 24h",
-    );
+    if let Some(delay) = policy.notify_after {
+        problems.require_range(
+            "policy.notify_after",
+            delay,
+            Span::from_secs(0)..=Span(limits::INTERVAL_MAX),
+        );
+    }
     policy.failure_rate.check(problems);
 
     let flap = &policy.flap;
     problems.require(
         flap.changes == 0 || (2..=limits::MAX_FLAP_CHANGES).contains(&flap.changes),
         "policy.flap.changes",
-        "must be between 2 and 32, or 0 to disable flap detection",
+        format!("must be between 2 and 32, or 0 to disable flap detection, not {}", flap.changes),
     );
-    problems.require(
-        (limits::MIN_FLAP_WINDOW..=limits::INTERVAL_MAX).contains(&flap.within.0),
+    problems.require_range(
         "policy.flap.within",
-        "must be between 1m and 24h",
+        flap.within,
+        Span(limits::MIN_FLAP_WINDOW)..=Span(limits::INTERVAL_MAX),
     );
-    problems.require(
-        (limits::INTERVAL_MIN..=limits::INTERVAL_MAX).contains(&flap.settle.0),
+    problems.require_range(
         "policy.flap.settle",
-        "must be between 1s and 24h",
+        flap.settle,
+        Span(limits::INTERVAL_MIN)..=Span(limits::INTERVAL_MAX),
     );
 
     if let Quorum::Count(count) = policy.quorum {
@@ -188,7 +206,7 @@ fn check_policy(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require(
             count >= 1 && count as usize <= region_count,
             "policy.quorum",
-            "must be between 1 and the number of regions",
+            format!("must be between 1 and the number of regions, not {count}"),
         );
     }
 }

@@ -1,6 +1,7 @@
 //! Validates flow monitors.
 
 use super::{FlowStep, MAX_CAPTURES_PER_STEP, MAX_FLOW_STEPS, origin};
+use crate::duration::Span;
 use crate::egress::parse_url;
 use crate::limits::{
     MAX_ASSERTIONS, MAX_HEADERS, MAX_NAME_BYTES, MAX_REQUEST_BODY_BYTES, MAX_SEND_BYTES,
@@ -127,7 +128,11 @@ fn check_polling(spec: &MonitorSpec, step: &FlowStep, step_field: &str, problems
 
     let is_valid_delay =
         step.until.is_none() || (MIN_REPEAT_DELAY..spec.timeout().0).contains(&step.pause());
-    let message = format!("must be at least 100ms, and less than the timeout ({})", spec.timeout());
+    let message = format!(
+        "must be at least 100ms, and less than the timeout ({}), not {}",
+        spec.timeout(),
+        Span(step.pause())
+    );
     problems.require(is_valid_delay, &field, message);
 }
 

@@ -41,8 +41,11 @@ pub(super) async fn rotate_secret(
     request: PostRequest,
 ) -> Result<Response, Problem> {
     let grace_period = query.keep_old.map(|span| TimeDelta::from_std(span.0));
-    if grace_period.is_some_and(|period| period > limits::MAX_SECRET_OVERLAP) {
-        let problem = FieldProblem::new("keep_old", "must be at most 30 days");
+    if let Some(keep_old) = query.keep_old
+        && grace_period > Some(limits::MAX_SECRET_OVERLAP)
+    {
+        let problem =
+            FieldProblem::new("keep_old", format!("must be at most 30 days, not {keep_old}"));
         return Err(Problem::invalid(vec![problem]));
     }
 
@@ -72,6 +75,7 @@ pub(super) async fn rotate_secret(
     channel.revision += 1;
     channel.updated_at = Some(now);
     channels::update(&mut tx, &channel, previous_revision).await?;
+    channels::require_new_test(&mut tx, &channel).await?;
     audit::record_action(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name))
         .await?;
     request.commit(&api, tx, StatusCode::OK, &types::NewSecret { secret: secret.reveal() }).await

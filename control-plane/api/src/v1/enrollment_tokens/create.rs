@@ -16,6 +16,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::{Tx, tokens};
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
@@ -81,12 +82,10 @@ fn validate(request: &types::NewEnrollmentToken, ttl: Duration) -> Vec<FieldProb
     if !is_slug(&request.region) {
         errors.push(FieldProblem::new("region", NAME_RULE));
     }
-    if !(limits::MIN_ENROLLMENT_TOKEN_TTL..=limits::MAX_ENROLLMENT_TOKEN_TTL).contains(&ttl) {
-        errors.push(FieldProblem::new("expires_in", "must be between 1m and 366d"));
-    }
-    if request.uses.is_some_and(|uses| !(1..=limits::MAX_ENROLLMENT_TOKEN_USES).contains(&uses)) {
-        errors.push(FieldProblem::new("uses", "must be between 1 and 1000000"));
-    }
+    let ttl_range = Span(limits::MIN_ENROLLMENT_TOKEN_TTL)..=Span(limits::MAX_ENROLLMENT_TOKEN_TTL);
+    errors.extend(FieldProblem::out_of_range("expires_in", Span(ttl), ttl_range));
+    let uses = request.uses.unwrap_or(1);
+    errors.extend(FieldProblem::out_of_range("uses", uses, 1..=limits::MAX_ENROLLMENT_TOKEN_USES));
     errors
 }
 

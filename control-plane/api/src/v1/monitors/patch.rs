@@ -1,6 +1,7 @@
 //! The exceptions to JSON merge patch (RFC 7396) for monitors.
 
 use crate::resource::match_header_case;
+use hyperverge_protocol::monitor::EXPIRY_FIELD_PAIRS;
 use serde_json::{Map, Value};
 
 /// Prepares `patch` and `target` for merging. `merge` is the request's `merge` parameter.
@@ -19,10 +20,17 @@ pub(super) fn adjust(target: &mut Value, patch: &mut Map<String, Value>, merge: 
         target["http"]["auth"] = Value::Null;
     }
 
-    // Replace JSON schemas entirely by default, because merging would keep old rules and drop
-    // `"const": null`.
     for section in ["expect", "warn"] {
         let Some(fields) = patch.get_mut(section).and_then(Value::as_object_mut) else { continue };
+        // A percentage in a `*_days` field is stored in `*_share`, so `null` must clear it there.
+        for (days, share) in EXPIRY_FIELD_PAIRS {
+            if fields.get(days) == Some(&Value::Null) && target[section][days].is_null() {
+                fields.entry(share).or_insert(Value::Null);
+            }
+        }
+
+        // Replace JSON schemas entirely by default, because merging would keep old rules and drop
+        // `"const": null`.
         if !merge && fields.get("schema").is_some_and(Value::is_object) {
             target[section]["schema"] = fields.remove("schema").unwrap_or_default();
         }

@@ -152,13 +152,8 @@ pub(super) struct TimeBuckets {
 impl SeriesQuery {
     /// Chooses the smallest step size that fits the time range into the requested number of points.
     pub(super) fn time_buckets(&self, now: Timestamp) -> Result<TimeBuckets, Problem> {
-        let max_points = self.points.unwrap_or(288);
-        if !(1..=MAX_CHART_POINTS).contains(&max_points) {
-            return Err(Problem::invalid_field(
-                "points",
-                format!("must be between 1 and {MAX_CHART_POINTS}"),
-            ));
-        }
+        let max_points =
+            Problem::require_range("points", self.points.unwrap_or(288), 1..=MAX_CHART_POINTS)?;
 
         let to = self.to.map_or(now, |to| Timestamp::from(to).min(now));
         let from = self.from.map_or(to - DAY, Timestamp::from);

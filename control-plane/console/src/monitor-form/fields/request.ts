@@ -5,6 +5,7 @@ import {
   dnsTransportValues,
   httpVersionValues,
   methodValues,
+  pingMethodValues,
   recordTypeValues,
   securityValues,
   startTlsValues,
@@ -274,5 +275,12 @@ export const HEARTBEAT_FIELDS: FieldDefinition[] = forKinds(
     { path: "heartbeat.grace", label: "Grace period", defaultValue: "5m" },
     { path: "heartbeat.warn_after", label: "Degraded when late by", example: "2m" },
     { path: "heartbeat.max_run", label: "Maximum run time", defaultValue: "1h" },
+    {
+      path: "heartbeat.methods",
+      label: "Accept only these methods",
+      control: "multiselect",
+      choices: toChoices(pingMethodValues),
+      hint: "Select POST so that opening the ping URL never counts as a ping.",
+    },
   ],
 );
