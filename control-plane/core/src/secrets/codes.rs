@@ -19,6 +19,10 @@ const MIN_UPPER_CASE_KEY_BYTES: usize = 20;
 const MAX_CODE_BYTES: usize = 31;
 /// Maximum number of joins between words and numbers, as in `BlackFridaySale2027`.
 const MAX_JOINS: usize = 3;
+/// Minimum length of a capitalised word, such as `Pro` in `iPhone15ProMax`.
+const MIN_WORD_BYTES: usize = 3;
+/// Maximum number of consecutive consonants in a typical word.
+const MAX_CONSONANTS_IN_WORD: usize = 3;
 
 /// Returns the spans of the secrets in a monitor's field, which exclude ordinary codes.
 pub(super) fn request_secret_spans(format: FieldFormat, text: &str) -> Vec<Span> {
@@ -46,12 +50,22 @@ fn assigned_value(text: &str) -> Option<String> {
 
 fn is_key(value: &str) -> bool {
     let has_lowercase = value.contains(char::is_lowercase);
+    let is_mixed_case = has_lowercase && value.contains(char::is_uppercase);
+    if value.contains(',') && !is_mixed_case {
+        return value.split(',').any(is_key);
+    }
+
+    let is_word_ending =
+        |text: &str| text.bytes().take_while(u8::is_ascii_lowercase).count() >= MIN_WORD_BYTES - 1;
+    let has_random_case =
+        is_mixed_case && !value.split(char::is_uppercase).skip(1).all(is_word_ending);
     let is_join = |pair: &&[u8]| {
         pair.iter().all(u8::is_ascii_alphanumeric)
             && (pair[0].is_ascii_digit() != pair[1].is_ascii_digit()
-                || (has_lowercase && pair[1].is_ascii_uppercase()))
+                || (has_random_case && pair[1].is_ascii_uppercase()))
     };
-    let is_random = value.as_bytes().windows(2).filter(is_join).count() > MAX_JOINS;
+    let joins = value.as_bytes().windows(2).filter(is_join).count();
+    let is_random = joins + consonant_joins(value) > MAX_JOINS;
     let is_hex =
         value.chars().all(|c| c.is_ascii_hexdigit()) && value.contains(char::is_alphabetic);
     let min_bytes = if has_lowercase { MIN_KEY_BYTES } else { MIN_UPPER_CASE_KEY_BYTES };
@@ -59,6 +73,18 @@ fn is_key(value: &str) -> bool {
     value.len() > MAX_CODE_BYTES
         || value.ends_with('=')
         || (value.len() >= min_bytes && (is_random || is_hex || names::is_secret(value)))
+}
+
+/// Counts the lower-case consonant sequences that rarely occur within a word, such as `ckfr` or `qs`.
+fn consonant_joins(value: &str) -> usize {
+    let is_rare_pair =
+        |pair: &&[u8]| pair[0] != pair[1] && pair.iter().any(|c| b"jqxz".contains(c));
+    let runs = value.as_bytes().split(|c| !c.is_ascii_lowercase() || b"aeiouy".contains(c));
+    runs.map(|run| {
+        run.len().saturating_sub(MAX_CONSONANTS_IN_WORD)
+            + run.windows(2).filter(is_rare_pair).count()
+    })
+    .sum()
 }
 
 #[cfg(test)]
@@ -82,6 +108,9 @@ mod tests {
         for code in [
             "SUMMER2027",
             "save10",
+            "blackfriday2027sale",
+            "iPhone15ProMax",
+            "USD,EUR,GBP,JPY,CHF,CAD,AUD,NZD,SEK",
             "BlackFridaySale2027",
             "black-friday-2027-extra",
             "4006381333931",
@@ -96,10 +125,13 @@ mod tests {
     fn keys_are_hidden() {
         for key in [
             "k4Jq81LmZx7P",
+            "lhqsekcxw17wydnvlafyiqs8",
+            "47iyfktncwha0gzu",
             "SplxlOBeZQQYbYS6WxSbIA",
             "0123456789abcdefabcd",
             "K4JQ81LMZX7PW2RT9VY5",
             "my-function-key-1",
+            "eu,0123456789abcdefabcd",
             "123e4567-e89b-12d3-a456-426614174000",
         ] {
             assert_secret_count(key, 1);
