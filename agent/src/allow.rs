@@ -34,7 +34,7 @@ pub fn allow(path: &Path, arguments: &[String]) -> anyhow::Result<()> {
              {prefix}EGRESS__ALLOW)"
         )
     };
-    let text = hyperverge_platform::text::read_file(path).with_context(error_context)?;
+    let text = hyperverge_platform::config_file::read(path).with_context(error_context)?;
     let updated_text =
         new_networks.iter().try_fold(text, |text, network| add_network(text, network));
     let updated_text = updated_text

@@ -153,7 +153,7 @@ impl Config {
     pub fn load(file: Option<&Path>) -> Result<Self, ConfigError> {
         let is_explicit = file.is_some();
         let path = file.unwrap_or(Path::new(DEFAULT_FILE));
-        let text = match hyperverge_platform::text::read_file(path) {
+        let text = match config_file::read(path) {
             Ok(text) => Some(text),
             Err(error) if !is_explicit && error.kind() == std::io::ErrorKind::NotFound => None,
             Err(source) => return Err(ConfigError::Read { path: path.to_owned(), source }),

@@ -2,7 +2,8 @@
 //! verbatim instead of being parsed as numbers.
 
 use hyperverge_import::minimal::FREE_FORM_FIELDS;
-use hyperverge_import::{Json, normalise_spaces, quote_numbers};
+use hyperverge_import::{Json, for_each_string, normalise_spaces, quote_numbers};
+use hyperverge_platform::text::normalise_unquoted_spaces;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
@@ -66,7 +67,25 @@ pub(crate) fn parse_entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphy
             Node::Other(value) => entries.push((referenced.line(), value)),
         }
     }
+    entries.iter_mut().for_each(|(_, fields)| normalise_assertions(fields));
     Ok(entries)
+}
+
+/// Replaces the no-break spaces between the tokens of each assertion.
+fn normalise_assertions(section: &mut Value) {
+    section.as_array_mut().into_iter().flatten().for_each(normalise_assertions);
+    for (name, value) in section.as_object_mut().into_iter().flatten() {
+        match name.as_str() {
+            "assert" => for_each_string(value, &mut |source| {
+                // Whether a backslash escapes a quote depends on the kind of string.
+                if !source.contains("\\'") && !source.contains("\\\"") {
+                    *source = normalise_unquoted_spaces(source);
+                }
+            }),
+            "warn" | "flow" | "steps" | "monitor" | "Monitor" => normalise_assertions(value),
+            _ => {}
+        }
+    }
 }
 
 enum Node {

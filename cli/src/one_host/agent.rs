@@ -27,7 +27,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Returns the `state_dir` that a variable or the agent's configuration file sets.
 fn configured_state_dir(config: Option<&Path>) -> Option<PathBuf> {
     std::env::var_os(format!("{AGENT_ENV_PREFIX}STATE_DIR")).map(PathBuf::from).or_else(|| {
-        let text = hyperverge_platform::text::read_file(config?).ok()?;
+        let text = config_file::read(config?).ok()?;
         config_file::values(&text).get("state_dir")?.as_str().map(PathBuf::from)
     })
 }

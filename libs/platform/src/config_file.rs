@@ -1,12 +1,19 @@
-//! Finds the settings in a configuration file that a variable or flag overrides.
+//! Reads a configuration file, and finds the settings that a variable or flag overrides.
 //!
 //! Images, charts and hosting platforms set variables that the file's author may not know about.
 
+use crate::text;
 use hyperverge_protocol::settings::{Override, merge_layers};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
+use std::path::Path;
 use toml::{Table, Value};
+
+/// Reads a TOML file, treating no-break spaces outside strings as ordinary spaces.
+pub fn read(path: impl AsRef<Path>) -> std::io::Result<String> {
+    Ok(text::normalise_unquoted_spaces(&text::read_file(path)?))
+}
 
 /// Returns the values that a file sets, by `key` or `section.key`. Invalid TOML sets nothing.
 pub fn values(text: &str) -> BTreeMap<String, Value> {

@@ -4,6 +4,9 @@
 use std::io::{Error, ErrorKind, Read, Result};
 use std::path::Path;
 
+const NO_BREAK_SPACES: [char; 3] = ['\u{a0}', '\u{2007}', '\u{202f}'];
+const QUOTES: [&str; 4] = ["\"\"\"", "'''", "\"", "'"];
+
 /// Decodes UTF-8 or UTF-16, and removes any byte order mark. Other encodings are rejected, because
 /// a wrong guess would silently change a password or an assertion.
 pub fn decode(bytes: &[u8]) -> Result<String> {
@@ -36,6 +39,36 @@ pub fn read_file(path: impl AsRef<Path>) -> Result<String> {
     decode(&std::fs::read(path)?)
 }
 
+/// Replaces the no-break spaces outside the strings of a TOML file or an expression. They come from
+/// text that was copied from a web page.
+pub fn normalise_unquoted_spaces(text: &str) -> String {
+    let mut output = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some(start) = rest.find(['"', '\'', '#']) {
+        let end = start + string_or_comment_len(&rest[start..]);
+        output.extend([&rest[..start].replace(NO_BREAK_SPACES, " "), &rest[start..end]]);
+        rest = &rest[end..];
+    }
+    output + &rest.replace(NO_BREAK_SPACES, " ")
+}
+
+fn string_or_comment_len(text: &str) -> usize {
+    let Some(quote) = QUOTES.into_iter().find(|quote| text.starts_with(quote)) else {
+        return text.find('\n').unwrap_or(text.len());
+    };
+    let mut chars = text.char_indices().skip(quote.len());
+    while let Some((index, c)) = chars.next() {
+        if text[index..].starts_with(quote) {
+            // A multi-line string may end with more than three quotes.
+            return text.len() - text[index..].trim_start_matches(c).len();
+        }
+        if c == '\\' && quote.starts_with('"') {
+            chars.next();
+        }
+    }
+    text.len()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -51,6 +84,13 @@ mod tests {
                 assert_eq!(decode(&bytes).unwrap(), "a: ü🙂\r\n");
             }
         }
+    }
+
+    #[test]
+    fn no_break_spaces_are_preserved_only_in_strings() {
+        let text = "a_=_\"b\\\"~c\"_# it's\nd_=_['e~\\',_'',_\"\"\"\n\"~\"\"\"\"]_\n";
+        let expected = text.replace('_', " ").replace('~', "\u{a0}");
+        assert_eq!(normalise_unquoted_spaces(&text.replace(['_', '~'], "\u{a0}")), expected);
     }
 
     #[test]

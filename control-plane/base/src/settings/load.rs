@@ -375,7 +375,7 @@ fn read_file(path: &Path) -> Result<String, LoadError> {
     if std::fs::metadata(path).map_err(read_error)?.len() > MAX_FILE_BYTES {
         return Err(LoadError::TooLarge(path.to_owned()));
     }
-    hyperverge_platform::text::read_file(path).map_err(read_error)
+    config_file::read(path).map_err(read_error)
 }
 
 #[cfg(test)]

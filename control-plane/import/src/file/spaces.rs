@@ -7,7 +7,8 @@ use std::borrow::Cow;
 
 const NO_BREAK_SPACES: [char; 3] = ['\u{a0}', '\u{2007}', '\u{202f}'];
 
-/// Replaces the no-break spaces in indentation and around keys. Those inside values are preserved.
+/// Replaces the no-break spaces in indentation and around keys and values. Those inside values are
+/// preserved.
 pub fn normalise_spaces(document: &str) -> Cow<'_, str> {
     if document.is_ascii() || !document.contains(NO_BREAK_SPACES) {
         return document.into();
@@ -47,15 +48,25 @@ fn push_entry(line: &str, output: &mut String) -> Option<usize> {
         column = Some(column_of(value));
         value = rest;
     }
-    output.push_str(&line[..line.len() - value.len()].replace(NO_BREAK_SPACES, " "));
+    let prefix = &line[..line.len() - value.len()];
+    output.push_str(&prefix.replace(NO_BREAK_SPACES, " "));
 
     if value.starts_with(['{', '[', '"', '\'']) {
         push_inline(value, output);
     } else {
-        output.push_str(value);
+        let (text, rest) = value.split_at(plain_value_len(value, prefix));
+        output.extend([text, &rest.replace(NO_BREAK_SPACES, " ")]);
     }
     let first_word = value.split_whitespace().find(|word| !word.starts_with(['&', '!']))?;
     if first_word.starts_with(['{', '[', '#']) { None } else { column }
+}
+
+/// Returns the length of an unquoted value, without its trailing spaces and comment.
+fn plain_value_len(value: &str, prefix: &str) -> usize {
+    // In `title: Shop #2`, a no-break space is deliberate unless one also follows the key.
+    let is_separator = |c: char| c == ' ' || (is_space(c) && prefix.ends_with(c));
+    let mut candidates = value.match_indices('#').map(|(index, _)| &value[..index]);
+    candidates.find(|text| text.ends_with(is_separator)).unwrap_or(value).trim_end().len()
 }
 
 /// Returns the text after `key: `.
@@ -104,6 +115,7 @@ mod tests {
         for document in [
             "name:_shop\ntitle_: Prix~:~10\nhttp:_\r\n__method:_GET\n",
             "-_a:_1\n__b:_{_c:_d~e, f_: 'it''s:~g'_}\n",
+            "a: b_\r\nc:_30s_#_d\ne: Shop~#2_ # f\n---_\n",
             "body: |\n  a:~b\n\n  ~c\nnext:_1\n",
             "-_body:_>\n____a:~b\n__next:_1\n",
             "a: \"b\n  c:~d\"\ne: f\n  g:~h\n",
