@@ -148,23 +148,30 @@ pub(super) fn load_with_environment(
     Ok(resources)
 }
 
-/// Maps the name of each monitor under `dir` to its file. Unreadable files are skipped, and are
-/// reported by `apply`.
-pub(crate) fn find_monitor_files(dir: &Path) -> BTreeMap<String, PathBuf> {
+/// A resource that a file already defines.
+pub(crate) struct Definition {
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
+    pub(crate) fields: Value,
+}
+
+/// Finds the resources of one kind under `dir`. Unreadable files are skipped, and are reported by
+/// `apply`.
+pub(crate) fn find_definitions(dir: &Path, kind: Kind) -> impl Iterator<Item = Definition> {
     let mut files = Vec::new();
     if !dir.is_dir() || collect_files(dir, &mut files, MAX_FILES).is_err() {
-        return BTreeMap::new();
+        files.clear();
     }
 
-    let mut paths = BTreeMap::new();
-    for file in files {
-        for Resource { fields, .. } in read_file(&file).unwrap_or_default() {
-            if Kind::from_resource(&fields) == Some(Kind::Monitor) {
-                paths.extend(fields["name"].as_str().map(|name| (name.to_owned(), file.clone())));
-            }
-        }
-    }
-    paths
+    files.into_iter().flat_map(move |path| {
+        let resources = read_file(&path).unwrap_or_default().into_iter();
+        resources
+            .filter(move |resource| Kind::from_resource(&resource.fields) == Some(kind))
+            .filter_map(move |Resource { fields, .. }| {
+                let name = fields["name"].as_str()?.to_owned();
+                Some(Definition { name, path: path.clone(), fields })
+            })
+    })
 }
 
 fn collect_files(path: &Path, files: &mut Vec<PathBuf>, max_files: usize) -> Result<()> {

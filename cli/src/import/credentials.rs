@@ -1,35 +1,63 @@
 //! Finds the credentials in an import's files, and protects them.
 
-use super::output::{FileStatus, OutputFile};
 use crate::code::kind::Kind;
 use crate::code::rules::to_api_document;
 use crate::print::stderr_line;
 use hyperverge_control_core::notification::{ChannelConfig, redact_channel};
-use hyperverge_control_core::secrets::named::{NamedSecret, extract_monitor_secrets};
+use hyperverge_control_core::secrets::named::{is_reference, monitor_credentials};
 use hyperverge_control_core::secrets::redact;
-use hyperverge_import::for_each_string;
-use hyperverge_import::name::with_hash_suffix;
+use hyperverge_import::{ImportOutput, for_each_string};
 use hyperverge_protocol::monitor::MonitorSpec;
-use serde_json::{Value, json};
+use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::Path;
 
-fn parse_monitor(fields: &Value) -> Option<MonitorSpec> {
+/// Minimum length of a partial match with a credential. A shorter match may be a coincidence.
+const MIN_PARTIAL_MATCH_BYTES: usize = 6;
+
+pub(super) fn parse_monitor(fields: &Value) -> Option<MonitorSpec> {
     let kind = Kind::from_resource(fields).filter(|kind| *kind == Kind::Monitor)?;
     Some(to_api_document(kind, fields).ok()?.draft().ok()?.value)
 }
 
-fn parse_channel(fields: &Value) -> Option<ChannelConfig> {
+pub(super) fn parse_channel(fields: &Value) -> Option<ChannelConfig> {
     ChannelConfig::stored(fields["type"].as_str()?.parse().ok()?, fields.get("config")?.clone())
         .ok()
 }
 
-/// Returns `true` if a resource contains a literal value that the control plane treats as secret.
-pub(super) fn are_present(fields: &Value) -> bool {
-    let mut fields = fields.clone();
-    for_each_string(&mut fields, &mut |text| *text = variables_as_references(text));
-    fields["kind"] == "Secret"
-        || parse_monitor(&fields).is_some_and(|spec| redact(&spec) != spec)
+/// Returns `true` if a resource contains a literal value that the control plane treats as secret, or
+/// an API key in one of `key_names`.
+pub(super) fn are_present(fields: &Value, key_names: &BTreeSet<String>) -> bool {
+    let fields = without_variables(fields.clone());
+    let has_credentials = |spec: MonitorSpec| {
+        redact(&spec) != spec || !monitor_credentials(spec, key_names).is_empty()
+    };
+    fields["value"].as_str().is_some_and(|value| !is_reference(value))
+        || parse_monitor(&fields).is_some_and(has_credentials)
         || parse_channel(&fields).is_some_and(|config| redact_channel(&config) != config)
+}
+
+/// Returns `true` if the imported monitors use any of `values` as a credential.
+pub(super) fn include_any(imported: &ImportOutput, values: &[&str]) -> bool {
+    let contains = |text: &str, part: &str| {
+        text == part || (part.len() >= MIN_PARTIAL_MATCH_BYTES && text.contains(part))
+    };
+    let mut credentials = imported
+        .monitors()
+        .filter_map(|monitor| parse_monitor(&without_variables(monitor.resource)))
+        .flat_map(|spec| monitor_credentials(spec, &imported.key_names));
+    // A query decodes `+` as a space.
+    let values: Vec<String> = values.iter().map(|value| value.replace('+', " ")).collect();
+    !values.is_empty()
+        && credentials.any(|credential| {
+            let credential = credential.replace('+', " ");
+            values.iter().any(|value| contains(&credential, value) || contains(value, &credential))
+        })
+}
+
+fn without_variables(mut fields: Value) -> Value {
+    for_each_string(&mut fields, &mut |text| *text = variables_as_references(text));
+    fields
 }
 
 /// Replaces each `${NAME}` with a secret reference, which redaction leaves unchanged.
@@ -43,45 +71,6 @@ fn variables_as_references(text: &str) -> String {
         }
     }
     output
-}
-
-/// Replaces the credentials in `file` with references, and returns a file for each secret.
-pub(super) fn extract(file: &mut OutputFile) -> Vec<OutputFile> {
-    let name_for = |key: &str| with_hash_suffix(&file.name, &format!("{} {key}", file.name));
-    let mut secrets = Vec::new();
-    if let Some(mut spec) = parse_monitor(&file.fields) {
-        let original = json!(spec);
-        secrets = extract_monitor_secrets(&mut spec, name_for);
-        copy_changes(&mut file.fields, &original, &json!(spec));
-    } else if let Some(mut config) = parse_channel(&file.fields) {
-        let original = json!(config);
-        secrets = config.extract_secrets(name_for);
-        copy_changes(&mut file.fields["config"], &original, &json!(config));
-    }
-
-    let to_file = |NamedSecret { name, hosts, value }| {
-        let fields = json!({ "kind": "Secret", "name": name, "hosts": hosts, "value": value });
-        OutputFile::new(format!("{name}.secret"), fields, FileStatus::New)
-    };
-    secrets.into_iter().map(to_file).collect()
-}
-
-/// Updates the values in `target` that differ between `old` and `new`, without adding defaults.
-fn copy_changes(target: &mut Value, old: &Value, new: &Value) {
-    match target {
-        _ if old == new => {}
-        Value::Object(fields) => {
-            for (name, field) in fields {
-                copy_changes(field, &old[name], &new[name]);
-            }
-        }
-        Value::Array(items) => {
-            for (index, item) in items.iter_mut().enumerate() {
-                copy_changes(item, &old[index], &new[index]);
-            }
-        }
-        _ => target.clone_from(new),
-    }
 }
 
 /// Creates the file if necessary, and makes it readable only by its owner. Call this before writing

@@ -1,6 +1,7 @@
 //! Finds a monitor's file after it was renamed, or moved within the import's directory.
 
 use super::output::OutputFile;
+use crate::code::kind::Kind;
 use crate::code::read;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,7 +14,9 @@ pub(super) struct FileIndex {
 
 impl FileIndex {
     pub(super) fn new(dir: &Path) -> Self {
-        Self { dir: dir.to_owned(), paths: read::find_monitor_files(dir) }
+        let monitors = read::find_definitions(dir, Kind::Monitor);
+        let paths = monitors.map(|monitor| (monitor.name, monitor.path)).collect();
+        Self { dir: dir.to_owned(), paths }
     }
 
     /// Returns the path at which an import creates the monitor's file.

@@ -8,13 +8,14 @@
 //! | Apply API changes while preserving manual edits | `update`, `merge`, `safeguards`, `text` |
 //! | Find moved files, and replace the files of other formats | `locate`, `overwrite` |
 //! | Test the new monitors | `trial` |
-//! | Write the files and the report | `output`, `credentials`, `report` |
+//! | Write the files and the report | `output`, `credentials`, `named_secrets`, `report` |
 
 mod command;
 mod credentials;
 mod identity;
 mod locate;
 mod merge;
+mod named_secrets;
 mod output;
 mod overwrite;
 mod report;
@@ -115,5 +116,5 @@ async fn import_incrementally<T: Serialize + DeserializeOwned>(
     trial::run(&mut files, &destination).await?;
     state.record_test_results(&files);
     output::write(&imported, files, &destination)?;
-    state.write()
+    state.write(&imported)
 }

@@ -1,5 +1,6 @@
 //! Writes an import's files.
 
+use super::named_secrets::SecretExtractor;
 use super::{DestinationArgs, credentials, text};
 use crate::print::{self, stderr_line};
 use crate::session::to_yaml;
@@ -81,13 +82,15 @@ pub(super) const REMOVED_REASON: &str = "is no longer imported";
 pub(super) fn write(
     imported: &ImportOutput,
     files: impl IntoIterator<Item = OutputFile>,
-    DestinationArgs { output_dir, named_secrets, .. }: &DestinationArgs,
+    destination: &DestinationArgs,
 ) -> Result<()> {
+    let DestinationArgs { output_dir, named_secrets, .. } = destination;
+    let mut extractor = SecretExtractor::new(destination, &imported.key_names);
     let mut variables = BTreeSet::new();
     let mut paused_count = 0;
     let mut any_has_credentials = false;
     let files = files.into_iter().flat_map(|mut file| {
-        let secrets = if *named_secrets { credentials::extract(&mut file) } else { Vec::new() };
+        let secrets = extractor.extract(&mut file);
         secrets.into_iter().chain([file])
     });
     for mut file in files {
@@ -97,7 +100,7 @@ pub(super) fn write(
             file.fields["kind"] == "Monitor" && file.fields["enabled"] == false && !is_removed,
         );
         for_each_string(&mut file.fields, &mut |text| variables.extend(required_variables(text)));
-        let has_credentials = credentials::are_present(&file.fields);
+        let has_credentials = credentials::are_present(&file.fields, &imported.key_names);
         any_has_credentials |= has_credentials;
         if let Some(dir) = output_dir {
             save(dir, &file, has_credentials)?;

@@ -1,6 +1,7 @@
 //! The `.import-PREFIX.yaml` state file, which records an import's options and the monitors it
 //! generated. The file is hidden so that `apply` skips it.
 
+use super::credentials;
 use super::identity::{ApiIdentity, is_missing_file};
 use super::output::{FileStatus, OutputFile};
 use crate::print;
@@ -212,12 +213,21 @@ impl ImportState {
         }
     }
 
-    pub(super) fn write(&self) -> Result<()> {
-        let is_credential = |(name, value): (&String, &Value)| {
-            is_secret(name) && value.as_str().is_some_and(|text| !text.contains("${"))
-        };
-        if self.saved_options.values().filter_map(Value::as_object).flatten().any(is_credential) {
-            super::credentials::protect(&self.path);
+    fn has_credentials(&self, imported: &ImportOutput) -> bool {
+        let options = self.saved_options.values().filter_map(Value::as_object).flatten();
+        let (names, values): (Vec<&str>, Vec<&str>) = options
+            .filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
+            .filter(|(_, value)| !value.contains("${"))
+            .unzip();
+        names.into_iter().any(is_secret) || credentials::include_any(imported, &values)
+    }
+
+    pub(super) fn write(&self, imported: &ImportOutput) -> Result<()> {
+        if self.has_credentials(imported) {
+            credentials::protect(&self.path);
+            print::stderr_line(
+                "Before you commit that file, import again with --value 'NAME=${VARIABLE}' for each credential.",
+            );
         }
         std::fs::write(&self.path, format!("{HEADER_COMMENT}{}", to_yaml(&json!(self))))
             .with_context(|| format!("could not write {}", self.path.display()))

@@ -37,6 +37,8 @@ pub(super) struct Draft {
     pub(super) variable_fields: BTreeMap<&'static str, String>,
     /// Maps environment variable names to the placeholders that represent them in `spec`.
     pub(super) secrets: BTreeMap<String, String>,
+    /// The headers and query parameters that the source declares as API keys.
+    pub(super) key_names: BTreeSet<String>,
     /// The JSON Schema written to `warn.schema`. Stored outside `spec`, which is cloned repeatedly
     /// while removing defaults.
     pub(super) schema: Option<Value>,
@@ -104,6 +106,7 @@ impl Draft {
             has_variables: false,
             variable_fields: BTreeMap::new(),
             secrets: BTreeMap::new(),
+            key_names: BTreeSet::new(),
             schema: None,
         }
     }

@@ -26,6 +26,8 @@ pub struct ImportOutput {
     pub findings: Vec<Finding>,
     /// The allowed Postman writes, to be saved for the next import.
     pub approved_writes: Vec<WriteApproval>,
+    /// The headers and query parameters that the source declares as API keys.
+    pub key_names: BTreeSet<String>,
     /// The number of entries that were left out entirely.
     skipped_count: usize,
     monitor_names: UniqueNames,
@@ -222,6 +224,7 @@ impl ImportOutput {
 
         let name = self.monitor_names.allocate(&slugify(name), '-');
         draft.spec.name.clone_from(&name);
+        self.key_names.append(&mut draft.key_names);
         self.record_destinations(&draft.spec);
         let monitor = PackedMonitor::new(draft);
         if monitor.is_too_deep() {

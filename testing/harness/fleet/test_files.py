@@ -339,6 +339,7 @@ class Files(FleetCase):
         text = (
             f"kind: Monitor\nname: shop\ntarget: http://{UNUSED_ADDRESS}/\nlabels:\n  city: Köln\n"
         )
+        text += "interval: 30s # often\ntype: http \nassert:\n  - response.status == 200\n"
         path = self.write("all/shop.yaml", text)
         self.apply("all")
         for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
@@ -385,9 +386,40 @@ class Files(FleetCase):
             path.write_text(re.sub(r"(?m)^value: .*", "", path.read_text()))
         self.assertEqual(self.apply("out", KEY="key")["items"], [])
 
+        # A repeated import must not undo a rotation, even if the secret's file has moved.
+        [password_file] = self.repository.glob("out/body-password-*")
+        password_file.rename(self.repository / "out/moved.yaml")
+        for flags in (["--named-secrets"], []):
+            self.run_cli("import", "gatus", source, "--into", "out", *flags)
+            for path in self.repository.glob("out/*"):
+                self.assertNotIn("sesame", path.read_text())
+
+    def test_postman_import_protects_keys_with_ordinary_names(self):
+        url = f"http://{UNUSED_ADDRESS}/"
+        header_key = {"type": "apikey", "apikey": {"key": "X-Shop", "value": "sesame-a"}}
+        query_key = {"type": "apikey", "apikey": {"key": "app", "value": "{{k}}", "in": "query"}}
+        items = [
+            {"name": name, "request": {"url": url + name, "auth": auth}}
+            for name, auth in (("a", header_key), ("b", header_key), ("c", query_key))
+        ]
+        source = self.write("shop.json", {"info": {"name": "shop"}, "item": items})
+        command = ["import", "postman", source, "--value", "k=sesame-b", "--into", "out"]
+        for flags, expected in (
+            ([], ["shop-a.yaml", "shop-b.yaml", "shop-c.yaml"]),
+            (["--named-secrets"], ["shop-app", "shop-x-shop"]),
+        ):
+            report = self.run_cli(*command, *flags).stderr
+            files = (self.repository / "out").iterdir()
+            private = [path.name for path in files if "sesame" in path.read_text()]
+            self.assertCountEqual(re.findall(r"contains credentials: out/(\S+)", report), private)
+            stems = [re.sub(r"-\w+\.secret\.yaml", "", name) for name in private]
+            self.assertCountEqual(stems, [".import-shop.yaml", *expected])
+
     def test_openapi_object_parameter_is_sent_in_its_style(self):
         properties = {"q": {"type": "string"}, "size": {"default": 5}, "sort": {"type": "array"}}
         schema = {"allOf": [{"properties": properties}, {"required": ["q", "size"]}]}
+        json_schema = {"properties": {"n": {"type": "integer"}}}
+        json_content = {"schema": None, "content": {"application/json": {"schema": json_schema}}}
         for style, value, expected in (
             ({}, "q=tea", "?q=tea&size=5"),
             ({}, "find.s.q=${QUERY}", "?q=${QUERY"),
@@ -396,6 +428,8 @@ class Files(FleetCase):
             ({"style": "deepObject"}, "s[q]=tea", "?s%5Bq%5D=tea&s%5Bsize%5D=5"),
             ({"explode": False}, "s.q=tea", "?s=q,tea,size,5"),
             ({}, "size=1", "--value s.q=VALUE"),
+            (json_content, "s.n=1", "?s=%7B%22n%22%3A1%7D"),
+            (json_content, "s.typo=1", "no property `typo`"),
         ):
             parameter = {"name": "s", "in": "query", "required": True, "schema": schema} | style
             operation = {"operationId": "find", "parameters": [parameter]}

@@ -1,6 +1,6 @@
 //! Builds the value of a parameter whose schema is an object or an array.
 
-use super::document::{Document, Operation, array_items, object_entries};
+use super::document::{Document, Operation, array_items, object_entries, to_unquoted_string};
 use super::example;
 use super::parameter::ParameterValues;
 use crate::draft::{Draft, for_each_string};
@@ -44,12 +44,26 @@ impl<'a> Shape<'a> {
         shape
     }
 
+    /// Returns `false` if the schema lists its properties, and `path` starts with none of them.
+    fn accepts(&self, path: &str) -> bool {
+        let mut remainders = self.properties.keys().filter_map(|name| path.strip_prefix(name));
+        self.properties.is_empty()
+            || remainders.any(|rest| rest.is_empty() || rest.starts_with(['.', '[', ']']))
+    }
+
     /// Parses JSON of the schema's type, or an object written as `a=1&b=2`.
     fn parse(&self, text: String, draft: &mut Draft) -> Value {
         let is_object = self.types.contains("object");
+        let is_scalar =
+            ["integer", "number", "boolean"].iter().any(|name| self.types.contains(name));
         let mut value = match serde_json::from_str(&text) {
             Ok(object @ Value::Object(_)) if is_object => object,
             Ok(array @ Value::Array(_)) if self.types.contains("array") => array,
+            Ok(scalar @ (Value::Number(_) | Value::Bool(_)))
+                if is_scalar && to_unquoted_string(&scalar) == text =>
+            {
+                scalar
+            }
             Err(_) if is_object && text.contains('=') && !text.starts_with('{') => {
                 url::form_urlencoded::parse(text.as_bytes()).into_owned().collect()
             }
@@ -75,10 +89,31 @@ impl Parameter<'_> {
         values: &mut ParameterValues<'_>,
         draft: &mut Draft,
     ) -> Option<Value> {
+        let Self { operation, name, fields, .. } = *self;
+        let json_content =
+            object_entries(&fields["content"]).next().filter(|(name, _)| name.contains("json"));
+        let Some((_, media)) = json_content else {
+            return self.build(fields.get("schema").unwrap_or(fields), values, draft);
+        };
+
+        // A parameter with `content` is sent as one string. Complete JSON is sent as it was typed.
+        match values.lookup(operation, name) {
+            Some(text) => Some(crate::values::resolve(&text, draft).into()),
+            None => Some(self.build(&media["schema"], values, draft)?.to_string().into()),
+        }
+    }
+
+    fn build(
+        &self,
+        schema: &Value,
+        values: &mut ParameterValues<'_>,
+        draft: &mut Draft,
+    ) -> Option<Value> {
         let Self { document, operation, name, fields } = *self;
-        let shape = Shape::new(document, fields.get("schema").unwrap_or(fields));
+        let shape = Shape::new(document, schema);
         let whole = values.lookup(operation, name).map(|text| shape.parse(text, draft));
-        if !shape.types.contains("object") || whole.as_ref().is_some_and(Value::is_string) {
+        if !shape.types.contains("object") || whole.as_ref().is_some_and(|value| !value.is_object())
+        {
             return whole;
         }
 
@@ -90,8 +125,11 @@ impl Parameter<'_> {
             return None;
         }
 
-        let mut object =
-            whole.or(example).and_then(|value| value.as_object().cloned()).unwrap_or_default();
+        let mut object = match whole.or(example) {
+            Some(Value::Object(object)) => object,
+            Some(Value::String(json)) => serde_json::from_str(&json).unwrap_or_default(),
+            _ => Map::new(),
+        };
         object.extend(properties);
         self.add_required_properties(&shape, &mut object, draft);
         Some(object.into())
@@ -108,6 +146,7 @@ impl Parameter<'_> {
         // A value such as `id=42` must not also switch on an optional `filter[id]`.
         let accepts_bare_names = fields["required"] == true
             || (fields["in"] == "query"
+                && fields["content"].is_null()
                 && fields["style"] != "deepObject"
                 && fields["explode"] != false);
 
@@ -123,6 +162,11 @@ impl Parameter<'_> {
             if let Some(property) = qualified.or(is_bare.then_some(key))
                 && let Some(text) = values.lookup(operation, key)
             {
+                if !shape.accepts(property) {
+                    draft.warnings.push(format!(
+                        "--value {key} is sent, but the document lists no property `{property}` in `{name}`"
+                    ));
+                }
                 let schema = shape.properties.get(property).copied().unwrap_or(&Value::Null);
                 properties
                     .insert(property.to_owned(), Shape::new(document, schema).parse(text, draft));

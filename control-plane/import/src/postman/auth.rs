@@ -10,6 +10,7 @@ use crate::draft::Draft;
 use hyperverge_control_core::secrets::redact_target;
 use hyperverge_protocol::monitor::{Auth, AwsSigv4, Basic, Oauth2};
 use hyperverge_protocol::probes::flow::FlowStep;
+use hyperverge_protocol::redaction::fields::names::is_secret;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -127,16 +128,7 @@ pub(super) fn apply(
         "apikey" => {
             let name = expand(&settings.key)?;
             let value = expand(&settings.value)?;
-            match settings.key_location.as_str() {
-                _ if name.is_empty() => {}
-                "query" => {
-                    if !value.is_empty() && !value.starts_with("{{") {
-                        pause_if_visible(&name, draft);
-                    }
-                    append_query(step.url.get_or_insert_default(), &name, &value);
-                }
-                _ => set_header(step, &name, &value),
-            }
+            add_api_key(name, &value, &settings.key_location, step, draft);
             return Ok(());
         }
         other => return Err(format!("`{other}` authentication is not supported")),
@@ -148,6 +140,28 @@ pub(super) fn apply(
         step.auth = Some(auth);
     }
     Ok(())
+}
+
+fn add_api_key(name: String, value: &str, location: &str, step: &mut FlowStep, draft: &mut Draft) {
+    if name.is_empty() {
+        return;
+    }
+
+    let is_stored = !value.is_empty() && !value.starts_with("{{");
+    if location == "query" {
+        if is_stored {
+            pause_if_visible(&name, draft);
+        }
+        append_query(step.url.get_or_insert_default(), &name, value);
+    } else {
+        if is_stored && !is_secret(&name) {
+            draft.warnings.push(format!(
+                "viewers can read the API key in the `{name}` header, unless it is a named secret"
+            ));
+        }
+        set_header(step, &name, value);
+    }
+    draft.key_names.insert(name);
 }
 
 /// Pauses the monitor if its query would reveal a secret variable. A variable passed with `--value`

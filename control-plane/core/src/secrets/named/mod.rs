@@ -11,7 +11,7 @@ mod slots;
 #[cfg(test)]
 mod tests;
 
-pub use extract::extract_monitor_secrets;
+pub use extract::{extract_monitor_secrets, monitor_credentials};
 pub use hosts::{MAX_HOSTS, normalise_hosts};
 pub use monitor::{
     admin_required_error, monitor_references, substitute_monitor_secrets, validate_monitor,
