@@ -7,6 +7,7 @@ import os
 import signal
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -153,6 +154,30 @@ class Readiness(FleetCase):
             "stricter egress": (self.after(self.reload, {"egress.allow": []}), "hook is untested"),
         }
         self.check("channel", cases, lambda: self.send_tests("hook", "pager", "mail", "phone"))
+
+    def test_muted_monitors(self) -> None:
+        self.start_control_plane()
+        self.create_monitor("shop")
+        self.create_monitor("blog")
+
+        def window(monitor: str, hours: int) -> AbstractContextManager[None]:
+            now = datetime.now(UTC)
+            return self.created(
+                "maintenance-windows",
+                matchers={"monitors": [monitor]},
+                starts_at=now.isoformat(),
+                ends_at=(now + timedelta(hours=hours)).isoformat(),
+            )
+
+        with window("shop", 1):
+            self.assertNotIn("muted_monitors", str(self.api.call("GET", "readiness")))
+        with window("shop", 48):
+            self.expect_problem("muted_monitors", "for: shop.")
+        with window("*", 1):
+            self.expect_problem("muted_monitors", "for: blog, shop.")
+        for name in ("shop", "blog"):
+            self.api.call("PATCH", f"monitors/{name}", {"enabled": False})
+        self.expect_problem("muted_monitors", "paused")
 
     def test_fallback_channel(self) -> None:
         self.start_control_plane()

@@ -10,13 +10,15 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::{
     AlertRouting, Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity,
     assess_agent_versions, assess_backup, assess_ephemeral_tokens, assess_fallback, assess_https,
+    assess_muted_monitors,
 };
 use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::objectives::StoredObjective;
 use hyperverge_control_store::{
     Dialect, Tx, backups, definitions, fallback, key_fingerprints, leases, monitors, organisations,
-    readiness, tokens,
+    readiness, samples, suppressions, tokens,
 };
+use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -38,7 +40,9 @@ async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readin
     let mut items = if is_primary { host_items(&api).await? } else { Vec::new() };
 
     let mut tx = store.read().await?;
-    let channels = check_channels(&mut tx, organisation).await?;
+    let monitors = monitors::load_all_enabled(&mut tx, organisation).await?;
+    let enabled: Vec<_> = monitors.values().map(|monitor| &*monitor.spec).collect();
+    let channels = check_channels(&mut tx, organisation, &enabled).await?;
     let fallback = check_fallback(&api, &mut tx, organisation, is_primary).await?;
     let regions = readiness::load_region_coverage(&mut tx, organisation).await?.assess();
     items.extend([
@@ -50,16 +54,20 @@ async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readin
     let agents = agents::list_enrolled(&mut tx, organisation).await?;
     items.extend(versions_item(&agents, upgrade_command.as_deref()));
     items.extend(tokens_item(&mut tx, organisation, &agents).await?);
+    items.extend(muted_item(&mut tx, organisation, &enabled).await?);
     Ok(Json(Readiness { ready: items.iter().all(|item| item.ready), items }))
 }
 
-async fn check_channels(tx: &mut Tx, organisation: OrganisationId) -> Result<Assessment, Problem> {
-    let monitors = monitors::load_all_enabled(tx, organisation).await?;
+async fn check_channels(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    enabled: &[&MonitorSpec],
+) -> Result<Assessment, Problem> {
     let objectives: Vec<StoredObjective> = definitions::find(tx, organisation, None).await?;
     let routing = AlertRouting {
         channels: readiness::load_channels(tx, organisation).await?,
         routes: hyperverge_control_store::routes::list_all(tx, organisation).await?,
-        monitors: monitors.values().map(|monitor| &*monitor.spec).collect(),
+        monitors: enabled.to_vec(),
         objectives: objectives.iter().map(|objective| &objective.spec).collect(),
     };
     Ok(routing.assess())
@@ -171,6 +179,20 @@ async fn tokens_item(
     }
     let assessment = assess_ephemeral_tokens(&tokens, now);
     Ok(Some(item("enrollment_tokens", "Enrolment tokens", "/ui/regions?view=agents", assessment)))
+}
+
+/// Returns the item about paused and suppressed monitors, or `None` if they need no attention.
+async fn muted_item(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    enabled: &[&MonitorSpec],
+) -> Result<Option<ReadinessItem>, Problem> {
+    const LINK: &str = "/ui/manual/guides/maintenance";
+    let now = tx.now().await?;
+    let monitor_count = samples::all_monitor_ids(tx, organisation).await?.len();
+    let suppressions = suppressions::list_active(tx, organisation, now).await?;
+    let assessment = assess_muted_monitors(monitor_count, enabled, &suppressions, now);
+    Ok(assessment.map(|assessment| item("muted_monitors", "Muted monitors", LINK, assessment)))
 }
 
 fn item(id: &str, title: &str, link: &str, assessment: Assessment) -> ReadinessItem {

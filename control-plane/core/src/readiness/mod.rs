@@ -2,6 +2,7 @@
 
 mod agents;
 mod channels;
+mod muted;
 mod regions;
 
 use crate::hosting::CertificateStatus;
@@ -10,6 +11,7 @@ use crate::time_text::{format_elapsed, format_utc};
 
 pub use agents::{EphemeralToken, TokenCapacity, assess_agent_versions, assess_ephemeral_tokens};
 pub use channels::{AlertRouting, ChannelState, ChannelStatus};
+pub use muted::assess_muted_monitors;
 pub use regions::RegionCoverage;
 
 /// The region of the agent that runs on the control plane's own host.

@@ -1,0 +1,44 @@
+//! The readiness item about monitors that can't alert, however well their channels work.
+
+use super::{Assessment, format_names};
+use crate::incident::simulated_outage;
+use crate::notification::suppression::{Suppression, matching_suppression};
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::BTreeSet;
+
+/// Suppressing some monitors for up to this long is routine, for example during a deployment.
+const MAX_ROUTINE_SUPPRESSION: TimeDelta = TimeDelta::from_days(1);
+
+/// Reports a problem if no monitor can alert, or if some will stay suppressed for a long time.
+/// `monitor_count` includes paused monitors.
+pub fn assess_muted_monitors(
+    monitor_count: usize,
+    enabled: &[&MonitorSpec],
+    suppressions: &[Suppression],
+    now: Timestamp,
+) -> Option<Assessment> {
+    if enabled.is_empty() && monitor_count > 0 {
+        return Some(Assessment::not_ready(
+            "Every monitor is paused.",
+            "Resume a monitor: `hyperverge monitors resume NAME`.",
+        ));
+    }
+
+    let mut muted = Vec::new();
+    for spec in enabled {
+        let suppression = matching_suppression(suppressions, &simulated_outage(spec), now);
+        muted.extend(suppression.map(|suppression| (&spec.name, suppression.until)));
+    }
+    if muted.len() < enabled.len() {
+        muted.retain(|(_, until)| *until > now + MAX_ROUTINE_SUPPRESSION);
+    }
+
+    let names: BTreeSet<_> = muted.into_iter().map(|(name, _)| name).collect();
+    (!names.is_empty()).then(|| {
+        Assessment::not_ready(
+            format!("Alerts are suppressed for: {}.", format_names(names)),
+            "Find the cause with `hyperverge routes test --monitor NAME`, and end that silence or maintenance window.",
+        )
+    })
+}
