@@ -193,6 +193,8 @@ impl App {
             // Record the API's downtime before any heartbeat monitor is evaluated. Errors are
             // ignored here because the periodic task logs them.
             presence::run_once(shared, shared.instance_id).await.ok();
+            // A status page's domain must not serve the console, even to the first request.
+            shared.status_pages.refresh_domains(&shared.store).await.ok();
         }
         tasks.spawn_periodic(&task_context, Some(Role::Api));
         if let Some(host) =

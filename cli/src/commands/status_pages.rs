@@ -72,6 +72,9 @@ impl Resource for StatusPage {
     async fn print_created(client: &Client, response: &Value) -> Result<()> {
         let Self { name, published, .. } = decode_and_warn(response)?;
         print::line(&format!("{}/status/{name}", client.base_url()));
+        if let Some(domain) = response["host"].as_str() {
+            print::stderr_line(&format!("Custom domain: {domain}"));
+        }
         if !published {
             print::stderr_line(&format!(
                 "This page is a draft. To publish it, run `hyperverge status-pages edit {name} --publish`."

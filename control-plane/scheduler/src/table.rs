@@ -53,6 +53,8 @@ tasks! {
     STATUS_PAGES = "status_pages" every STATUS_PAGE_CACHE_TTL,
         stateless!(|context| context.shared.status_pages.refresh(&context.shared.store, &context.shared.settings().server)),
         role: Some(Role::Api);
+    PAGE_DOMAINS = "page_domains" every seconds(5), stateless!(|context| context.shared.status_pages.refresh_domains(&context.shared.store)),
+        role: Some(Role::Api), signal: Some(|signals| &signals.page_domains);
     /// Revalidates each user with the SSO provider once a day.
     PROVIDER = "provider" every seconds(60), stateless!(|context| oidc::daily::run_once(&context.shared, &context.stop)),
         role: Some(Role::Api);

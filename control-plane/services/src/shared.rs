@@ -127,6 +127,8 @@ pub struct WakeSignals {
     pub traceroutes: Notify,
     /// Signalled when SLOs or corrections change.
     pub objectives: Notify,
+    /// Signalled when a status page changes.
+    pub page_domains: Notify,
     /// Signalled when a heartbeat ping is spooled to disk.
     pub heartbeat_pings: Notify,
     /// Signalled when a report is ready to be emailed.

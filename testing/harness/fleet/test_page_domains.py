@@ -23,10 +23,7 @@ def get(address: str, path: str, headers: dict[str, str]) -> tuple[int, bytes]:
 class PageDomains(FleetCase):
     def publish_page(self) -> None:
         self.api.create("status-pages", PAGE)
-        # A restart loads the domain sooner than the periodic refresh does.
-        with self.installation.control_plane_stopped(kill=False):
-            pass
-        wait_for("the page", lambda: get(self.api.address, "/", {"host": DOMAIN})[0] == 200)
+        wait_for("the page", lambda: get(self.api.address, "/", {"host": DOMAIN})[0] == 200, 3)
 
     def test_page_domain_behind_apache_serves_only_the_page(self) -> None:
         self.start_control_plane({"server.trusted_proxies": [self.host]})

@@ -58,7 +58,7 @@ async fn protected_status_page_requires_password_except_for_subscriber_links() {
         let shared = &editor.app.shared;
         let cookie = unlock_page(app).await;
         editor.rename(&path, "shop").await;
-        shared.status_pages.refresh(&shared.store, &shared.settings().server).await.unwrap();
+        shared.status_pages.refresh_domains(&shared.store).await.unwrap();
         assert_page_urls_require_password(app, &cookie).await;
         send_form(app, Request::get("/").header(HOST, HOST_NAME), "").await.assert_status(401);
         send_form(app, Request::post("/status/shop/subscribe"), "address=a%40example.com")

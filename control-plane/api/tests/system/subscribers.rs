@@ -239,13 +239,13 @@ async fn page_supports_custom_domain_and_network_allowlist() {
             .assert_field_error("host");
     }
 
-    // Run the background task that each control plane uses to refresh status pages every few
+    // Run the background task that each control plane uses to load custom domains every few
     // seconds.
     let stop = CancellationToken::new();
     let shared = app.shared.clone();
     let roles = Roles::new(&[]);
     let task_context = TaskContext { shared, roles, stop: stop.clone() };
-    let refresh_task = tokio::spawn(table::STATUS_PAGES.run(task_context));
+    let refresh_task = tokio::spawn(table::PAGE_DOMAINS.run(task_context));
     let get_via_custom_domain = async |path: &str| {
         let request = Request::get(path).header(HOST, "status.example.com:443");
         app.send(request.body(Body::empty()).unwrap()).await

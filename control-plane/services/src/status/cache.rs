@@ -149,18 +149,21 @@ impl PageCache {
         Ok(page)
     }
 
-    /// Pre-renders every published page, so that pages stay available during a database outage.
-    pub async fn refresh(&self, store: &Store, server: &ServerSettings) -> Result<(), StoreError> {
+    /// Loads the custom domains. Until a domain is loaded, it serves the console and the API.
+    pub async fn refresh_domains(&self, store: &Store) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let pages = status_pages::names_by_host(&mut tx).await?;
         let hosts = CustomDomains {
             pages,
             organisation_count: organisations::list_ids(&mut tx).await?.len(),
         };
-        let names = status_pages::list_published_names(&mut tx).await?;
-        drop(tx);
-
         *self.custom_domains.write().unwrap_or_else(PoisonError::into_inner) = hosts;
+        Ok(())
+    }
+
+    /// Pre-renders every published page, so that pages stay available during a database outage.
+    pub async fn refresh(&self, store: &Store, server: &ServerSettings) -> Result<(), StoreError> {
+        let names = status_pages::list_published_names(&mut store.read().await?).await?;
         for name in names.into_iter().take(MAX_CACHED_STATUS_PAGES) {
             self.get(store, server, &name).await?;
         }

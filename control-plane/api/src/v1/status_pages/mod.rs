@@ -38,6 +38,7 @@ pub(super) const KIND: Kind = Kind {
     },
     after_commit: |api| {
         api.shared.status_pages.invalidate();
+        api.shared.wake_signals.page_domains.notify_one();
         api.shared.wake_signals.correlator.notify_one();
     },
     ..Kind::new("/status-pages", "status page", "status pages")
