@@ -81,6 +81,23 @@ const STRING_LIST_FIELDS: &[&str] = &[
     "config.to",
     "heartbeat.methods",
 ];
+/// Lists whose items never contain a comma, so that `a,b` can stand for `[a, b]`.
+const COMMA_LIST_FIELDS: &[&str] = &[
+    "regions",
+    "notify",
+    "depends_on",
+    "heartbeat.methods",
+    "expect.status",
+    "expect.rcode",
+    "network.addresses",
+    "tls.alpn",
+    "tls.pins",
+    "channels",
+    "monitors",
+    "hosts",
+    "fallback.regions",
+    "matchers.monitors",
+];
 /// Maps with user-defined keys, which may themselves contain dots.
 const MAP_FIELDS: &[&str] = &["labels", "measure", "headers", "metadata"];
 
@@ -180,6 +197,10 @@ fn parse_value(field: &str, text: &str) -> Value {
         return json!(inner);
     }
 
+    if COMMA_LIST_FIELDS.contains(&field) && text.contains(',') && !trimmed.starts_with('[') {
+        let items = text.split(',').map(str::trim);
+        return items.map(|item| unquote(item).unwrap_or_else(|| item.to_owned())).collect();
+    }
     if STRING_LIST_FIELDS.contains(&field) {
         return serde_saphyr::from_str::<Vec<String>>(text).map_or(json!(text), Value::from);
     }
@@ -261,6 +282,7 @@ mod tests {
             ("expect.status", "[200, 3xx]", json!([200, "3xx"])),
             ("http.headers", r#"{"A": "b"}"#, json!({ "A": "b" })),
             ("regions", "[no, se]", json!(["no", "se"])),
+            ("regions", "no, se", json!(["no", "se"])),
             ("regions", "*", json!("*")),
             ("config.to", "[+4930123]", json!(["+4930123"])),
             ("config.to", "+4930123", json!("+4930123")),

@@ -84,7 +84,10 @@ impl Transport {
 
     async fn probe_proxy(&self, proxy: &ProxyClient) -> anyhow::Result<Client> {
         let client = proxy.client.as_ref().context("the value is not a valid URL")?;
-        let response = self.probe(client).await?;
+        // A rejected tunnel's error doesn't include the proxy's status code.
+        let response = self.probe(client).await.map_err(|error| {
+            anyhow!("{error}. Check the proxy's address, credentials and access rules")
+        })?;
         let status = response.status();
         // Without TLS, an error response may come from the proxy itself.
         let is_from_server = response.url().scheme() == "https"

@@ -130,6 +130,10 @@ fn print_secret(secret: &Secret) {
         print::line("");
         print::table(&["USED BY", "KIND"], &rows);
     }
+    if let Some(team) = &secret.team {
+        print::line("");
+        print::line(&format!("Team: {team}"));
+    }
 }
 
 /// Reads a secret from standard input, prompting for it on a terminal.

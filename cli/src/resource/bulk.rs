@@ -2,7 +2,8 @@
 
 use super::changes::describe_patch;
 use super::{FieldArgs, LabelFilter, Resource};
-use crate::client::Client;
+use crate::client::{Client, ClientError};
+use crate::fields;
 use crate::print::{self, count_of, format_value};
 use crate::session::{Output, decode_response, not_found, validation_error, with_query};
 use crate::syntax::UsageError;
@@ -16,6 +17,7 @@ use std::io::IsTerminal;
 
 /// Maximum number of IDs that the API accepts in one bulk update.
 const MAX_IDS_PER_REQUEST: usize = 1_000;
+const INVALID_PATCH_DETAIL: &str = "nothing was changed because of these errors";
 
 /// The resources that a command changes.
 #[derive(Debug, clap::Args)]
@@ -134,6 +136,42 @@ struct RejectedResource {
     errors: Vec<FieldProblem>,
 }
 
+impl RejectedResource {
+    fn into_problems(self) -> impl Iterator<Item = FieldProblem> {
+        self.errors.into_iter().map(move |FieldProblem { field, rule }| FieldProblem {
+            field: format!("{}: {field}", self.name),
+            rule,
+        })
+    }
+}
+
+/// Validates a patch for one resource with a bulk dry run, and reports what that can't cover.
+pub(super) async fn validate<R: Resource>(client: &Client, id: &str, patch: &Value) -> Result<()> {
+    if !R::DEFINITION.has_labels {
+        print::stderr_line("Dry run: this change was not validated.");
+        return Ok(());
+    }
+
+    let mut change = patch.clone();
+    fields::take(&mut change, "revision");
+    if !fields::take(&mut change, "name").is_null() {
+        print::stderr_line("Dry run: the new name was not validated.");
+    }
+
+    let body = json!({ "select": { "ids": [id] }, "change": change, "dry_run": true });
+    let mut response: BulkResponse = match client.patch(R::PATH, &body).await {
+        // Viewers, and users of older control planes, still get a preview.
+        Err(ClientError::Problem { status, detail, .. }) if status.is_client_error() => {
+            print::stderr_line(&format!("Dry run: this change was not validated: {detail}"));
+            return Ok(());
+        }
+        result => result?,
+    };
+    let Some(rejected) = response.refused.pop() else { return Ok(()) };
+    let problems = rejected.into_problems().collect();
+    Err(validation_error("Validation failed", INVALID_PATCH_DETAIL, problems).into())
+}
+
 /// Previews and applies a patch. The request lists IDs, so only previewed resources can change.
 pub(super) async fn patch<R: Resource>(
     client: &Client,
@@ -196,20 +234,14 @@ async fn send_requests(
         body["dry_run"] = json!(dry_run);
         let response: BulkResponse = client.patch(path, &body).await?;
         changed += response.changed;
-        for RejectedResource { name, errors } in response.refused {
-            let with_name = |FieldProblem { field, rule }| FieldProblem {
-                field: format!("{name}: {field}"),
-                rule,
-            };
-            problems.extend(errors.into_iter().map(with_name));
-        }
+        problems.extend(response.refused.into_iter().flat_map(RejectedResource::into_problems));
     }
 
     if problems.is_empty() {
         return Ok(changed);
     }
     let detail = if dry_run {
-        "nothing was changed because of these errors".to_owned()
+        INVALID_PATCH_DETAIL.to_owned()
     } else {
         format!("updated {changed}, but the following failed")
     };

@@ -54,7 +54,7 @@ fn describe_fields(prefix: &str, current: &Value, patch: &Value) -> Vec<String> 
             changes.push(format!("{field} updated"));
         } else if field == "parts" && (old[0].is_object() || new[0].is_object()) {
             changes.extend(describe_components(old, new));
-        } else if new.as_object().is_some_and(|nested| !nested.is_empty()) {
+        } else if !old.is_string() && new.as_object().is_some_and(|nested| !nested.is_empty()) {
             changes.extend(describe_fields(&format!("{field}."), old, new));
         } else {
             changes.push(format!("{field} {} -> {}", format_value(old), format_value(new)));

@@ -170,6 +170,7 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
             teams::fill_patch(&client, R::PATH, &mut patch, &current).await?;
             R::print_side_effects(&client, &patch, &current).await?;
             if selection.dry_run {
+                bulk::validate::<R>(&client, &id, &patch).await?;
                 changes::print_dry_run(&name, &current, &patch, output);
                 continue;
             }

@@ -20,7 +20,8 @@ use url::form_urlencoded;
 use utoipa::openapi::OpenApi;
 
 /// The usual names of the option, in lower case and without punctuation.
-const OPTION_NAMES: [&str; 3] = ["dryrun", "xdryrun", "validateonly"];
+const OPTION_NAMES: [&str; 6] =
+    ["dryrun", "xdryrun", "validateonly", "preview", "simulate", "whatif"];
 const FALSE_VALUES: [&str; 6] = ["false", "0", "no", "off", "none", "null"];
 
 /// The routes whose `POST` operation takes no request body, without the `/api/v1` prefix.
@@ -52,10 +53,19 @@ pub(crate) async fn reject_unsupported(
     }
 
     for (name, value) in query_pairs(request.uri()) {
-        check_option(&name, &value)?;
+        // For a one-off check, `preview` requests the target's response.
+        if route != "/checks" || name != "preview" {
+            check_option(&name, &value)?;
+        }
     }
     for (name, value) in request.headers() {
         check_option(name.as_str(), value.to_str().unwrap_or_default())?;
+    }
+    for header in request.headers().get_all("prefer") {
+        for preference in header.to_str().unwrap_or_default().split([',', ';']) {
+            let (name, value) = preference.split_once('=').unwrap_or((preference, ""));
+            check_option(name.trim(), value.trim_matches([' ', '"']))?;
+        }
     }
 
     let ignores_body = request.method() == Method::DELETE || bodiless_routes.contains(route);
@@ -81,10 +91,24 @@ fn check_body(body: &[u8]) -> Result<(), Problem> {
         Ok(fields) => fields
             .iter()
             .try_for_each(|(name, value)| check_option(name, value.get().trim_matches('"'))),
+        Err(_) if body.starts_with(b"--") => check_multipart(&String::from_utf8_lossy(body)),
         Err(_) => {
             form_urlencoded::parse(body).try_for_each(|(name, value)| check_option(&name, &value))
         }
     }
+}
+
+/// Checks the fields of a `multipart/form-data` body, which `curl --form` sends.
+fn check_multipart(body: &str) -> Result<(), Problem> {
+    for part in body.split("\r\n--") {
+        if let Some((headers, value)) = part.split_once("\r\n\r\n")
+            && let Some(name) =
+                headers.split([';', '\n']).find_map(|item| item.trim().strip_prefix("name="))
+        {
+            check_option(name.trim_matches('"'), value)?;
+        }
+    }
+    Ok(())
 }
 
 fn check_option(name: &str, value: &str) -> Result<(), Problem> {

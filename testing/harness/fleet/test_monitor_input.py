@@ -12,6 +12,7 @@ PREVIEW_HEADERS = [
     "User-Agent: Mozilla/5.0 (Windows NT 6.1; WOW64) SkypeUriPreview Preview/0.5",
     "User-Agent: TelegramBot (like TwitterBot)",
     "User-Agent: WhatsApp/2",
+    "User-Agent: Microsoft Office Word 2014",
     "Sec-Purpose: prefetch;prerender",
     "X-Purpose: Preview",
 ]

@@ -103,9 +103,26 @@ class Writes(ShellCase):
             self.assertEqual(self.send(f"{delete}?{query}").status, 422, query)
         self.assertEqual(self.send(delete, "dry_run=true").status, 422)
         self.assertEqual(self.send(delete, x_dry_run="true").status, 422)
+        self.assertEqual(self.send(delete, prefer="return=minimal, dry-run").status, 422)
+        self.assertEqual(self.send(f"{delete}?preview=true").status, 422)
+        form = '--x\r\nContent-Disposition: form-data; name="dry_run"\r\n\r\ntrue\r\n--x--\r\n'
+        self.assertEqual(self.send(delete, form).status, 422)
         self.assertEqual(self.send("PATCH /monitors/shop", '{"dry_run": true}').status, 422)
         self.assertEqual(self.send("GET /ping/key?dry_run=true").status, 422)
         self.assertEqual(self.send(f"{delete}?dry_run=false&reason=old", "{}").status, 204)
+
+    def test_edit_is_validated(self) -> None:
+        self.api.call("PATCH", "monitors/shop", {"target": f"http://{self.target}/"})
+        self.installation.connect_agents(["eu", "us"])
+        edit = "hyperverge monitors edit shop"
+        self.assertIn("25h", self.shell(f"{edit} --interval 25h --dry-run", code=5).stderr)
+        self.shell(f"{edit} --name a --set regions=eu,us --set expect.status=200,3xx --dry-run")
+        self.assertEqual(self.api.call("GET", "monitors/shop")["revision"], 2)
+        self.assertIn("lower the quorum", self.shell(f"{edit} --set policy.quorum=3").stdout)
+
+        viewer = self.api.call("POST", "api-tokens", {"name": "viewer", "role": "viewer"})
+        self.environment["HYPERVERGE_TOKEN"] = viewer["token"]
+        self.assertIn("not validated", self.shell(f"{edit} --interval 5m --dry-run").stderr)
 
     def test_etag_does_not_match_another_resource_with_the_same_name(self) -> None:
         self.api.create("channels", {"name": "ops", **CHANNEL})

@@ -70,9 +70,9 @@ impl<T> ParsedBody<T> {
             return Err(Problem::stale_revision(current.revision));
         }
         if self.id.is_some_and(|id| id != current.id) {
-            self.draft
-                .problems
-                .push(FieldProblem::new("id", "must match the ID in the URL, or be omitted"));
+            let rule = "belongs to a different resource, which may have had the same name; fetch \
+                        this resource again, or omit `id` to overwrite it";
+            self.draft.problems.push(FieldProblem::new("id", rule));
         }
         Ok(self.draft)
     }

@@ -35,8 +35,9 @@ pub enum KeyFileError {
     )]
     Permissions { path: PathBuf, mode: u32 },
     #[error(
-        "key file {}: not found. Copy it from another control plane, or restore a backup. If the \
-         key is lost, run `hyperverge-control-plane keys reset`", .0.display()
+        "key file {}: not found. Check `--data` and `keys.dir`. If the path is correct, copy the \
+         file from another control plane, or restore a backup. If the key is lost, run \
+         `hyperverge-control-plane keys reset`", .0.display()
     )]
     Missing(PathBuf),
     #[error("{location}: {rule}")]

@@ -4,7 +4,7 @@
 use hyperverge_control_core::assignment::Monitor;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_store::{StoreError, Tx, assignments};
-use hyperverge_protocol::monitor::{FEATURES, MonitorSpec};
+use hyperverge_protocol::monitor::{FEATURES, MonitorSpec, Quorum};
 use std::collections::BTreeSet;
 
 /// Returns the warnings for `spec`, plus a warning for each region where no agent has the required
@@ -40,6 +40,16 @@ pub(super) async fn collect_warnings(
         warnings.push(format!(
             "no agent in {name} can run this monitor, because it requires the \
              {missing_capability} capability; {remedy}"
+        ));
+    }
+
+    let region_count = fleet.regions.iter().filter(|region| monitor.runs_in(region)).count();
+    if let Quorum::Count(quorum) = spec.policy.quorum
+        && (1..quorum as usize).contains(&region_count)
+    {
+        warnings.push(format!(
+            "policy.quorum is {quorum}, which exceeds the monitor's number of regions \
+             ({region_count}); lower the quorum or add regions"
         ));
     }
     Ok(warnings)
