@@ -64,7 +64,10 @@ async fn audit_log_omits_enrolment_token_and_install_command() {
         let token = token_response["token"].as_str().unwrap();
         assert!(token_response["install_line"].as_str().unwrap().contains(token));
         assert_not_stored(&owner, token).await;
-        assert_eq!(latest_audit_fields(&owner).await, ["ephemeral", "expires_at", "region"]);
+        assert_eq!(
+            latest_audit_fields(&owner).await,
+            ["ephemeral", "expires_at", "region", "uses"]
+        );
     })
     .await;
 }
