@@ -97,7 +97,8 @@ fn closing_condition(
 
 fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<IncidentCloseReason> {
     let evaluation = &input.evaluation;
-    let is_known = evaluation.verdict != Verdict::Unknown;
+    // A region that is still confirming its failure may yet complete a raised quorum.
+    let is_known = evaluation.verdict != Verdict::Unknown && !evaluation.has_unconfirmed_failure();
     let rules = open_incident
         .details
         .quorum_failure

@@ -3,7 +3,7 @@
 use crate::units::{ms, ts};
 use RegionState::{Degraded as G, Down as D, Unknown as U, Up as O};
 use hyperverge_control_core::correlation::{
-    Evaluation, FAILURE_RATE, RegionState, RegionView, Scope, Verdict, evaluate,
+    CrossCheck, Evaluation, FAILURE_RATE, RegionState, RegionView, Scope, Verdict, evaluate,
 };
 use hyperverge_control_core::incident::flap::{FlapRule, Transition};
 use hyperverge_control_core::incident::{
@@ -446,6 +446,13 @@ fn only_config_changes_close_outage_without_recovery() {
             "{states:?} without {removed_region_count}"
         );
     }
+
+    // The third region has failed once, so it may be about to complete the raised quorum.
+    let mut evaluation = evaluate(evaluate_states(&[D, D, O]).regions, Quorum::All);
+    evaluation.unverified_regions.insert(evaluation.regions[2].region.clone(), CrossCheck::Failed);
+    let input =
+        Input { rule: rule(Quorum::All), ..incident_input(Some(open_incident), evaluation) };
+    assert!(plan(&input, ts(DAY)).change.and_then(|change| change.details().end).is_none());
 }
 
 #[test]
