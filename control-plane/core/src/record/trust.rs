@@ -125,10 +125,11 @@ impl TrustReview {
                     from,
                     until: Some(range.end),
                 });
-            } else if plan.to_trust.contains(&self.agent_id)
+            } else if (plan.to_trust.contains(&self.agent_id) || at >= range.end)
                 && let Some(period) = periods.last_mut()
+                && period.until == Some(range.end)
             {
-                let until = self.shared_outage_start(&input).unwrap_or(at);
+                let until = input.shared_outage_start(&self.agent_id, at).unwrap_or(at);
                 period.until = Some(until.min(range.end));
             }
             for agent in &mut input.agents {
@@ -143,22 +144,6 @@ impl TrustReview {
         periods
             .retain(|period| timelines.iter().any(|timeline| timeline.has_trusted_failure(period)));
         periods
-    }
-
-    /// Returns when the other agents began to fail too, if that is why the agent is trusted again.
-    /// Its failures count from then, so that the outage keeps its real start.
-    fn shared_outage_start(&self, input: &TrustInput) -> Option<Timestamp> {
-        let agent = input.agents.iter().find(|agent| agent.id == self.agent_id)?;
-        let distrusted_at = agent.distrusted_at?;
-        let observations = input.targets.iter().flat_map(|target| &target.observations);
-        let (own, others): (Vec<_>, Vec<_>) =
-            observations.partition(|observation| observation.agent == self.agent_id);
-        if own.iter().any(|observation| observation.healthy_since > Some(distrusted_at)) {
-            return None;
-        }
-
-        let failure_starts = others.iter().filter_map(|observation| observation.failing_since);
-        failure_starts.filter(|since| *since > distrusted_at).min()
     }
 }
 

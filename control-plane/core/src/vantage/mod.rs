@@ -91,12 +91,7 @@ impl TrustInput {
         recovery_times: impl Iterator<Item = Timestamp>,
         now: Timestamp,
     ) -> Timestamp {
-        let trusted_agents = self.agents.iter().filter(|agent| agent.distrusted_at.is_none());
-        let comparison = FleetComparison::new(
-            self,
-            &trusted_agents.map(|agent| agent.id.as_str()).collect(),
-            now,
-        );
+        let comparison = self.compare(now);
         let results = comparison
             .results_by_agent
             .get(agent_id)
@@ -117,6 +112,28 @@ impl TrustInput {
             .rev()
             .reduce(extend)
             .map_or(now, |start| recovery_times.fold(start, Timestamp::max).min(now))
+    }
+
+    /// Returns when the other agents began to fail too, if that is why a distrusted agent's results
+    /// match theirs again. Its failures count from then, so that the outage keeps its real start.
+    pub(crate) fn shared_outage_start(&self, agent_id: &str, now: Timestamp) -> Option<Timestamp> {
+        let distrusted_at = self.agents.iter().find(|agent| agent.id == agent_id)?.distrusted_at?;
+        let observations = self.targets.iter().flat_map(|target| &target.observations);
+        let (own, others): (Vec<_>, Vec<_>) =
+            observations.partition(|observation| observation.agent == agent_id);
+        let has_passed =
+            own.iter().any(|observation| observation.healthy_since > Some(distrusted_at));
+        if has_passed || !self.compare(now).has_recovered(agent_id, distrusted_at) {
+            return None;
+        }
+
+        let failure_starts = others.iter().filter_map(|observation| observation.failing_since);
+        failure_starts.filter(|since| *since > distrusted_at).min()
+    }
+
+    fn compare(&self, now: Timestamp) -> FleetComparison<'_> {
+        let trusted_agents = self.agents.iter().filter(|agent| agent.distrusted_at.is_none());
+        FleetComparison::new(self, &trusted_agents.map(|agent| agent.id.as_str()).collect(), now)
     }
 }
 
