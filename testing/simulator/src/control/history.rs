@@ -5,7 +5,8 @@ use super::database::Database;
 use crate::world::topology::{MonitorIndex, Topology};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::{
-    BatchWatermark, DistrustPeriod, History, PastAssignment, ReceivedReport, RegionHistory,
+    BatchWatermark, DistrustPeriod, History, PastAssignment, ReceivedReport, RegionAbility,
+    RegionHistory,
 };
 use hyperverge_control_core::record::{Window, compute_history};
 use hyperverge_control_core::time::Timestamp;
@@ -90,11 +91,29 @@ pub(super) fn load(
     History {
         revisions: db.monitor_revisions(monitor).cloned().collect(),
         regions: regions.collect(),
+        abilities: load_abilities(db, topology, monitor),
         assignments: load_assignments(db, topology, monitor),
         arrivals: load_results(db, topology, monitor, range),
         distrust_periods: distrust_periods.collect(),
         ..History::default()
     }
+}
+
+/// Loads each region's first conclusive check, which may precede the loaded results.
+fn load_abilities(db: &Database, topology: &Topology, monitor: MonitorIndex) -> Vec<RegionAbility> {
+    let abilities = topology.regions.iter().enumerate().filter_map(|(index, region)| {
+        let able_at = *db.first_check_at.get(&(monitor, index))?;
+        let revisions = db.monitor_revisions(monitor);
+        let earlier_revisions = revisions.filter(|revision| revision.created_at <= able_at);
+        let revision = earlier_revisions.map(|revision| revision.number).max()?;
+        Some(RegionAbility {
+            region_id: region.id,
+            revision,
+            able_at: Some(able_at),
+            has_refused: false,
+        })
+    });
+    abilities.collect()
 }
 
 fn load_assignments(

@@ -8,7 +8,7 @@ use super::CheckContext;
 use crate::control::database::{IncidentId, IncidentRow, Subject};
 use crate::control::note::{GroupRole, SentNotice};
 use crate::world::topology::MonitorIndex;
-use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::correlation::{FAILURE_RATE, Verdict};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::MIN_GROUP_UPDATE_INTERVAL;
@@ -263,8 +263,12 @@ impl NoticeChecker {
             };
 
             let name = ctx.topology.monitors[monitor].name();
-            let has_recovered =
-                self.up_since.get(&monitor).is_some_and(|at| ctx.now - at > MAX_NOTIFY_DELAY_MS);
+            // An outage that has turned into a high failure rate is still failing.
+            let has_failure_rate = ctx.control.db.incidents.get(id).is_some_and(|row| {
+                row.resolved_at.is_none() && row.cause.as_deref() == Some(FAILURE_RATE)
+            });
+            let has_recovered = !has_failure_rate
+                && self.up_since.get(&monitor).is_some_and(|at| ctx.now - at > MAX_NOTIFY_DELAY_MS);
             let is_shown_as_failing = group
                 .details
                 .iter()
