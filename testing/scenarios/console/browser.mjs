@@ -27,7 +27,16 @@ export async function newPage(options) {
     await browser.newContext({ viewport: DESKTOP_VIEWPORT, ...options })
   ).newPage();
   page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
+
+  // A page keeps polling its resource until the response to the deletion arrives.
+  const deletedUrls = [];
+  page.on("request", (request) => {
+    if (request.method() === "DELETE") deletedUrls.push(request.url());
+  });
   page.on("console", (message) => {
+    const isDeleted = deletedUrls.some((url) => message.location().url.startsWith(url));
+    if (isDeleted && message.text().includes("404")) return;
+
     const isExpectedError = expectedErrorStatuses.some((status) => message.text().includes(status));
     if (
       message.type() === "error" &&
