@@ -25,7 +25,7 @@ const FORMAT_OPTIONS: Intl.DateTimeFormatOptions = {
 };
 
 /** Several locales are tried, because each locale only abbreviates its local time zones. */
-const ZONE_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
+const ZONE_ABBREVIATION_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
 
 /** Keyed by locale and time zone, because creating a formatter is slow. */
 const formatters = new Map<string, Intl.DateTimeFormat>();
@@ -72,7 +72,7 @@ export function calendarFields(timestamp: Instant, timeZone: string | undefined)
  */
 export function zoneAbbreviation(timestamp: Instant, timeZone: string | undefined): string {
   let name = "";
-  for (const locale of ZONE_LOCALES) {
+  for (const locale of ZONE_ABBREVIATION_LOCALES) {
     name = formatParts(timestamp, locale, timeZone).timeZoneName ?? "";
     if (!/\d/.test(name)) break;
   }

@@ -19,7 +19,7 @@ function toSentence(fragment: string): string {
 }
 
 /** Derives a label from a field path: `escalate[0].after` becomes "Escalate 1, after". */
-export const fieldLabel = (field: string): string =>
+export const fieldPathToLabel = (field: string): string =>
   field
     .replace(/\[(\d+)\]/g, (_, index: string) => ` ${Number(index) + 1}`)
     .replaceAll("_", " ")
@@ -37,8 +37,8 @@ export function formatFieldError(label: string, rule: string): string {
 /** Formats a validation error that is shown on its own, so it includes the field's name. */
 export function formatProblem({ field, rule }: FieldProblem): string {
   return field === "" || STARTS_WITH_VERB.test(rule)
-    ? formatFieldError(fieldLabel(field), rule)
-    : toSentence(`${fieldLabel(field)}: ${rule}`);
+    ? formatFieldError(fieldPathToLabel(field), rule)
+    : toSentence(`${fieldPathToLabel(field)}: ${rule}`);
 }
 
 /** Converts a thrown value or an error message into a sentence for the user. */

@@ -2,7 +2,7 @@
 // that exist on page load, so this module tracks the element while content loads.
 
 /** Longer than the API request timeout, so that slow content has time to appear. */
-const TRACKING_TIMEOUT_MS = 20_000;
+const ANCHOR_TRACKING_TIMEOUT_MS = 20_000;
 const USER_INPUT_EVENTS = ["wheel", "touchmove", "pointerdown", "keydown"];
 
 let activeController = new AbortController();
@@ -59,5 +59,5 @@ export function scrollToAnchor(id: string): void {
     });
   }
 
-  window.setTimeout(stop, TRACKING_TIMEOUT_MS);
+  window.setTimeout(stop, ANCHOR_TRACKING_TIMEOUT_MS);
 }

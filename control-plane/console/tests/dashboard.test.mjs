@@ -1,18 +1,18 @@
-// The dashboard's banners, region summaries and sorting.
+// Tests the dashboard's banners, region summaries and sorting.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
 const { summariseRegions } = (await runnerImport("./src/dashboard/region-summary.ts")).module;
-const { offlineRegions, markOfflineMonitors, markOfflineStats } = (
+const { findOfflineRegions, markOfflineMonitors, markOfflineStats } = (
   await runnerImport("./src/dashboard/offline.ts")
 ).module;
 const { sortMonitors, parseSortOrder } = (await runnerImport("./src/dashboard/sorting.ts")).module;
 const { countsByState } = (await runnerImport("./src/dashboard/counts.ts")).module;
 const { collapseByCause } = (await runnerImport("./src/dashboard/causes.ts")).module;
 const { groupTitle } = (await runnerImport("./src/incidents/summary.ts")).module;
-const { overallStatus, activeProblems } = (await runnerImport("./src/dashboard/problems.ts"))
+const { getOverallStatus, listActiveProblems } = (await runnerImport("./src/dashboard/problems.ts"))
   .module;
 
 const COUNTS = { down: 0, degraded: 0, unknown: 0, up: 1, disabled: 0 };
@@ -47,7 +47,7 @@ const makeIncident = (id, verdict, kind = "monitor") => ({
 });
 
 const problemTitles = (overrides) =>
-  activeProblems({ counts: COUNTS, incidents: [], agents: [], channels: [], ...overrides }).map(
+  listActiveProblems({ counts: COUNTS, incidents: [], agents: [], channels: [], ...overrides }).map(
     ({ title }) => title,
   );
 
@@ -61,13 +61,13 @@ test("unacknowledged outages precede acknowledged outages and warnings", () => {
 });
 
 test("overall status is up only if all data is available and healthy", () => {
-  assert.equal(overallStatus(COUNTS, makeRegions(), true).state, "up");
+  assert.equal(getOverallStatus(COUNTS, makeRegions(), true).state, "up");
   const statuses = [
-    overallStatus(COUNTS, makeRegions(), false),
-    overallStatus({ ...COUNTS, unknown: 1 }, makeRegions(), true),
-    overallStatus({ ...COUNTS, up: 0, disabled: 1 }, [], true),
-    overallStatus(COUNTS, makeRegions({ items: [makeMonitor("a", 10, "unknown")] }), true),
-    overallStatus(COUNTS, makeRegions({ items: [makeMonitor("a", 10, "down")] }), true),
+    getOverallStatus(COUNTS, makeRegions(), false),
+    getOverallStatus({ ...COUNTS, unknown: 1 }, makeRegions(), true),
+    getOverallStatus({ ...COUNTS, up: 0, disabled: 1 }, [], true),
+    getOverallStatus(COUNTS, makeRegions({ items: [makeMonitor("a", 10, "unknown")] }), true),
+    getOverallStatus(COUNTS, makeRegions({ items: [makeMonitor("a", 10, "down")] }), true),
   ];
   assert.deepEqual(
     statuses.map(({ state }) => state),
@@ -86,7 +86,7 @@ test("idle or loading regions are unknown, and idle regions do not affect status
       ["unknown", "unknown"],
     ],
   );
-  assert.equal(overallStatus(COUNTS, idleRegions, true).state, "up");
+  assert.equal(getOverallStatus(COUNTS, idleRegions, true).state, "up");
 });
 
 test("outages are listed before warnings, even before their incidents load", () => {
@@ -165,7 +165,7 @@ test("a banner shows the notification state of its incident", () => {
     makeIncident("b", "down"),
     { ...makeIncident("c", "up"), ...belowQuorum },
   ];
-  const problems = activeProblems({
+  const problems = listActiveProblems({
     counts: COUNTS,
     incidents,
     agents: [],
@@ -204,7 +204,7 @@ test("a group has one banner, which accounts for all of its monitors", () => {
     monitors: new Map([["a", { held_until: "t" }]]),
   };
 
-  const banners = activeProblems({ ...sources, counts: { ...COUNTS, down: 40 } }).map(
+  const banners = listActiveProblems({ ...sources, counts: { ...COUNTS, down: 40 } }).map(
     ({ isOutage, notes, to }) => [isOutage, notes, to],
   );
 
@@ -272,7 +272,7 @@ test("a monitor has no data if all of its regions are offline", () => {
     monitors: 1,
   });
 
-  const lastHeartbeatByRegion = offlineRegions([
+  const lastHeartbeatByRegion = findOfflineRegions([
     offlineAgent("eu"),
     offlineAgent("us"),
     { region: "us" },
@@ -318,7 +318,7 @@ test("an unconfirmed failure is not counted as up", () => {
     up: 3,
     paused: 0,
   });
-  assert.deepEqual(overallStatus(counts, makeRegions(), true), {
+  assert.deepEqual(getOverallStatus(counts, makeRegions(), true), {
     state: "degraded",
     text: "2 monitors are failing, not yet confirmed",
   });

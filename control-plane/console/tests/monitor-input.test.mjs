@@ -12,7 +12,7 @@ const { timeoutExceedsInterval, excludeHeartbeats } = await importFormModule(
   "../dashboard/bulk-interval",
 );
 const { parseInput, formatInput } = await importFormModule("text");
-const { bodyValues, detailValues } = await importFormModule("response-values");
+const { extractBodyValues, extractDetailValues } = await importFormModule("response-values");
 
 test("target normalisation adds a missing scheme or port and is idempotent", () => {
   for (const [kind, input, expected] of [
@@ -54,12 +54,12 @@ test("escaped line endings and backslashes round-trip", () => {
 });
 
 test("redacted values do not generate assertions", () => {
-  const assertions = bodyValues('{"token": "***", "***": 1, "in": [{"a-b": null}]}').map(
+  const assertions = extractBodyValues('{"token": "***", "***": 1, "in": [{"a-b": null}]}').map(
     ({ assertion }) => assertion,
   );
   assert.deepEqual(assertions, [undefined, undefined, 'response.json()["in"][0]["a-b"] == null']);
   assert.equal(
-    detailValues({ dns: { answers: ['"a, b"'] } })[0].assertion,
+    extractDetailValues({ dns: { answers: ['"a, b"'] } })[0].assertion,
     '"\\"a, b\\"" in dns.answers',
   );
 });

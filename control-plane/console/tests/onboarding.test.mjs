@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { isIpOrCidr, safeDestination } = (await runnerImport("./src/regions/egress.ts")).module;
+const { isIpOrCidr, shellSafeDestination } = (await runnerImport("./src/regions/egress.ts")).module;
 const { parseSetupCode } = (await runnerImport("./src/onboarding/setup-code.ts")).module;
 
 test("only valid IP addresses and CIDR ranges are accepted", () => {
@@ -32,7 +32,7 @@ test("a blocked destination is shown only if it is safe in a command", () => {
   const safeDestinations = ["10.0.0.7", "fd00::7", "db.internal"];
   assert.deepEqual(
     [...safeDestinations, null, "", "$(id)", "-x", "a b", "db\n", "***.internal"].filter(
-      safeDestination,
+      shellSafeDestination,
     ),
     safeDestinations,
   );

@@ -1,4 +1,5 @@
-// Shared code for errors, durations, email addresses and dialogs.
+// Tests error and duration formatting and email address parsing, and checks that the console never
+// uses native browser dialogs.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";

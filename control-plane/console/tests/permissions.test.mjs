@@ -1,4 +1,5 @@
-// Permission checks. Tests load modules through Vite, because Node 20 can't import TypeScript.
+// Tests the permission checks. Modules are loaded through Vite, because Node 20 can't import
+// TypeScript.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

@@ -1,13 +1,20 @@
-// Time ranges, grading and status text for region comparisons and incidents.
+// Tests how the console compares regions, describes incidents, and scales and zooms charts.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
-const { gradeRegion, describeSlowdown, differsFromMajority, mostAnomalousRegion, currentProblem } =
-  (await runnerImport("./src/regions/grading.ts")).module;
-const { differingProperties, isActionable } = (await runnerImport("./src/regions/gaps.ts")).module;
-const { incidentBadge, incidentState, decisionReasons, pingsDuringIncident } = (
+const {
+  gradeRegion,
+  describeSlowdown,
+  differsFromMajority,
+  mostAnomalousRegion,
+  getCurrentProblem,
+} = (await runnerImport("./src/regions/grading.ts")).module;
+const { differingResponseProperties, hasNonNetworkCause } = (
+  await runnerImport("./src/regions/gaps.ts")
+).module;
+const { incidentBadge, incidentState, formatDecisionReasons, pingsDuringIncident } = (
   await runnerImport("./src/incidents/summary.ts")
 ).module;
 const { periodAround, periodBetween, parseTimeRange } = (
@@ -43,7 +50,7 @@ const makeGap = (...causes) => ({ extra: 720, causes: causes.map((cause) => ({ c
 test("distance alone is not highlighted", () => {
   const grade = (gap) => {
     const stats = makeStats("sydney", { p50: 800, gap });
-    return [gradeRegion(stats, [stats, makeStats("paris")], "p50").grade, isActionable(gap)];
+    return [gradeRegion(stats, [stats, makeStats("paris")], "p50").grade, hasNonNetworkCause(gap)];
   };
   assert.deepEqual(grade(makeGap("network")), ["usual", false]);
   assert.deepEqual(grade(makeGap("network", "wait")), ["severe", true]);
@@ -66,7 +73,7 @@ test("only response properties that differ are shown", () => {
     makeStats("virginia"),
   ];
   assert.deepEqual(
-    regions.map((stats) => differingProperties(stats, regions)),
+    regions.map((stats) => differingResponseProperties(stats, regions)),
     [["0 redirects"], ["1 redirect"], []],
   );
 });
@@ -195,7 +202,7 @@ test("an ongoing slowdown takes precedence over a worse past slowdown", () => {
   );
   assert.deepEqual(
     [recoveredStats, slowAgainStats, { ...recoveredStats, state: "down" }].map(
-      (stats) => currentProblem(stats)?.text,
+      (stats) => getCurrentProblem(stats)?.text,
     ),
     [undefined, "Slow now", "Down now"],
   );
@@ -265,12 +272,15 @@ test("decision reasons omit the vote count", () => {
   const voteSummary = "0 of 3 regions down; the quorum is 2";
   const reasons = [voteSummary, `the verdict is up: ${voteSummary}`, "it did not get worse"];
 
-  assert.deepEqual(decisionReasons({ reasons, vote: { arithmetic: voteSummary } }), [
+  assert.deepEqual(formatDecisionReasons({ reasons, vote: { arithmetic: voteSummary } }), [
     "The verdict is up.",
     "It did not get worse.",
   ]);
   assert.deepEqual(
-    decisionReasons({ reasons: [`up (${voteSummary}) again`], vote: { arithmetic: voteSummary } }),
+    formatDecisionReasons({
+      reasons: [`up (${voteSummary}) again`],
+      vote: { arithmetic: voteSummary },
+    }),
     [`Up (${voteSummary}) again.`],
   );
 });

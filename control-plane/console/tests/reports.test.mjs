@@ -1,13 +1,13 @@
-// SLO sorting and badges, and report periods.
+// Tests SLO sorting, badges and error budget descriptions, and report periods.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
 globalThis.localStorage = { getItem: () => null };
-const { budgetBadge, describeBudget, compareByBudget, exactPercent } = (
+const { budgetBadge, describeBudget, compareByBudget, formatExactPercent } = (
   await runnerImport("./src/slos/budget.ts")
 ).module;
-const { periodQuery, recentMonths } = (await runnerImport("./src/reports/period.ts")).module;
+const { toPeriodQuery, recentMonths } = (await runnerImport("./src/reports/period.ts")).module;
 
 const makeObjective = (status, left, overrides) => ({
   name: status,
@@ -52,7 +52,7 @@ test("SLOs without a budget sort between missed and met SLOs", () => {
 });
 
 test("the achieved percentage is never rounded up to the target", () => {
-  assert.deepEqual([0.999999, 0.998999, 0.29, null].map(exactPercent), [
+  assert.deepEqual([0.999999, 0.998999, 0.29, null].map(formatExactPercent), [
     "99.9999%",
     "99.8999%",
     "29%",
@@ -61,15 +61,15 @@ test("the achieved percentage is never rounded up to the target", () => {
 });
 
 test("a period includes its last day", () => {
-  assert.deepEqual(periodQuery({ startDate: "2028-02-29", endDate: "2028-02-29" }), {
+  assert.deepEqual(toPeriodQuery({ startDate: "2028-02-29", endDate: "2028-02-29" }), {
     from: "2028-02-29",
     to: "2028-03-01",
   });
   assert.throws(
-    () => periodQuery({ startDate: "2028-03-01", endDate: "2028-02-29" }),
+    () => toPeriodQuery({ startDate: "2028-03-01", endDate: "2028-02-29" }),
     /before the start date/,
   );
-  assert.throws(() => periodQuery({ startDate: "2028-03-01", endDate: "" }), /Enter/);
+  assert.throws(() => toPeriodQuery({ startDate: "2028-03-01", endDate: "" }), /Enter/);
 });
 
 test("recent months do not skip short months on the 31st", () => {

@@ -1,9 +1,9 @@
-// Search result ranking.
+// Tests the matching and ranking of search results.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { indexEntry, rankEntries } = (await runnerImport("./src/search/rank.ts")).module;
+const { toIndexedEntry, rankEntries } = (await runnerImport("./src/search/rank.ts")).module;
 const { pageEntries } = (await runnerImport("./src/search/pages.ts")).module;
 const { MONITOR_SETTINGS, settingEntries } = (await runnerImport("./src/search/settings.ts"))
   .module;
@@ -11,7 +11,7 @@ const { MONITOR_SETTINGS, settingEntries } = (await runnerImport("./src/search/s
 const makeEntry = (kind, name, overrides) => ({ kind, name, to: `${kind} ${name}`, ...overrides });
 
 const search = (entries, text) =>
-  rankEntries(entries.map(indexEntry), text).results.map(({ to }) => to);
+  rankEntries(entries.map(toIndexedEntry), text).results.map(({ to }) => to);
 
 test("exact matches rank above prefix, word and substring matches", () => {
   const entries = [
@@ -54,7 +54,9 @@ test("many matching monitors do not crowd out other results", () => {
     makeEntry("Monitor", `shop-${number}`),
   );
   const { results, hiddenCount } = rankEntries(
-    [makeEntry("Manual", "Shop"), ...monitors, makeEntry("Channel", "the shop")].map(indexEntry),
+    [makeEntry("Manual", "Shop"), ...monitors, makeEntry("Channel", "the shop")].map(
+      toIndexedEntry,
+    ),
     "shop",
   );
 

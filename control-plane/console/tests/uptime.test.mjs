@@ -1,4 +1,4 @@
-// Incident durations, uptime caching and the deletion prompt.
+// Tests incident durations, uptime caching and the prompt for deleting a monitor.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

@@ -1,12 +1,11 @@
-// Bulk updates of monitors.
+// Updates many monitors at once, in batches that fit the API's request limit.
 import { timeoutExceedsInterval, excludeHeartbeats } from "../dashboard/bulk-interval";
 import { plural } from "../time";
 import { askNow, live } from "./board";
 import { answer, api } from "./client";
 import type { FieldProblem } from "./types";
 
-/** The maximum number of monitors that the API updates in one request. */
-const BATCH_SIZE = 1000;
+const MAX_MONITORS_PER_REQUEST = 1000;
 const MAX_ERRORS_SHOWN = 3;
 
 interface BulkUpdateResult {
@@ -19,10 +18,10 @@ async function patchInBatches(
   change: Record<string, unknown>,
 ): Promise<BulkUpdateResult> {
   const outcome: BulkUpdateResult = { changed: 0, refused: [] };
-  for (let offset = 0; offset < ids.length; offset += BATCH_SIZE) {
+  for (let offset = 0; offset < ids.length; offset += MAX_MONITORS_PER_REQUEST) {
     const result = await answer(
       api.PATCH("/monitors", {
-        body: { select: { ids: ids.slice(offset, offset + BATCH_SIZE) }, change },
+        body: { select: { ids: ids.slice(offset, offset + MAX_MONITORS_PER_REQUEST) }, change },
       }),
     );
     outcome.changed += result.changed;

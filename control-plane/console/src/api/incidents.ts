@@ -1,15 +1,16 @@
-// The open incidents, one per cause. They are loaded once for the navigation and the dashboard.
+// Loads the open incidents, with one incident representing each group of related incidents. The
+// navigation bar and the dashboard share the result.
 import { createContext } from "preact";
 import { useContext, useRef } from "preact/hooks";
 import { sharedCause } from "../incidents/summary";
 import { type Loaded, all, useLoad, useRead } from "./load";
 import type { Incident, PageIncident } from "./types";
 
-const MAX_INCIDENTS = 100;
+const MAX_OPEN_INCIDENTS = 100;
 const REFRESH_SECONDS = 5;
 /**
- * Limits how many requests the dashboard sends. Monitors whose group exceeds a limit are listed
- * individually.
+ * The dashboard sends requests for each incident group, so these two limits cap the groups and
+ * their total incidents. Monitors in any further groups are listed individually.
  */
 const MAX_LOADED_GROUPS = 8;
 const MAX_LOADED_MEMBERS = 2000;
@@ -19,7 +20,7 @@ const NO_MEMBERS: Incident[] = [];
 export const useOpenIncidents = (): Loaded<PageIncident> =>
   useLoad(
     "/incidents",
-    { query: { state: "unresolved", collapse: true, limit: MAX_INCIDENTS } },
+    { query: { state: "unresolved", collapse: true, limit: MAX_OPEN_INCIDENTS } },
     REFRESH_SECONDS,
   );
 
@@ -36,7 +37,9 @@ export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data
   const allIncidents = useContext(OpenIncidentsContext);
   const teamIncidents = useLoad(
     "/incidents",
-    team ? { query: { state: "unresolved", collapse: true, limit: MAX_INCIDENTS, team } } : null,
+    team
+      ? { query: { state: "unresolved", collapse: true, limit: MAX_OPEN_INCIDENTS, team } }
+      : null,
     REFRESH_SECONDS,
   );
 

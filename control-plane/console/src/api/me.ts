@@ -1,11 +1,11 @@
-// The signed-in user, whose role determines which controls the console shows.
+// Loads the signed-in user, whose role determines which controls the console shows.
 import { effect, signal } from "@preact/signals";
 import { type Team, canEdit, isTeamEditor } from "../auth/teams";
 import { answer, api, expired, signedIn } from "./client";
 import { type Me, type Role, roleValues } from "./types";
 
 /** The user is reloaded periodically because an admin may change their role. */
-const REFRESH_MS = 30_000;
+const USER_REFRESH_MS = 30_000;
 
 export const me = signal<Me | undefined>(undefined);
 
@@ -19,7 +19,7 @@ export const mayEdit = (team: Team): boolean => canEdit(me.value, team);
 /** Whether the user may create resources, at least for their own teams. */
 export const mayCreate = (): boolean => hasRole("editor") || isTeamEditor(me.value);
 
-/** Whether a form may offer a channel, secret or private region of this team. */
+/** Whether the user may select a channel, secret or private region that belongs to `team`. */
 export const mayUse = (team: Team): boolean =>
   team === "*" || !isTeamEditor(me.value) || mayEdit(team);
 
@@ -43,6 +43,6 @@ effect(() => {
   if (!signedIn.value) me.value = undefined;
   if (!signedIn.value || expired.value) return undefined;
   void reloadMe();
-  const timer = window.setInterval(() => document.hidden || void reloadMe(), REFRESH_MS);
+  const timer = window.setInterval(() => document.hidden || void reloadMe(), USER_REFRESH_MS);
   return () => window.clearInterval(timer);
 });

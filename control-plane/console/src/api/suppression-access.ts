@@ -1,4 +1,4 @@
-// Whether the signed-in user may change or end a silence or maintenance window.
+// Checks whether the signed-in user may change or end a silence or maintenance window.
 import { live } from "./board";
 import { hasRole, mayEdit } from "./me";
 import type { Incident, MaintenanceWindow, Silence } from "./types";

@@ -15,8 +15,8 @@ interface RangeQueryResult<T> {
   isLoading: boolean;
 }
 
-/** Called for every request, so that a preset such as `24h` always ends at the current time. */
-function rangeParams(range: TimeRange): { from: string; to?: string } {
+/** Call this for every request, so that a preset such as `24h` always ends at the current time. */
+function toRangeParams(range: TimeRange): { from: string; to?: string } {
   const { from, to } = toPeriod(range, now());
   return {
     from: new Date(from).toISOString(),
@@ -38,7 +38,7 @@ export const useComparison = (
 ): RangeQueryResult<PageMonitorComparison> =>
   useRangeQuery([range, filters], () =>
     answer(
-      api.GET("/region-comparison", { params: { query: { ...filters, ...rangeParams(range) } } }),
+      api.GET("/region-comparison", { params: { query: { ...filters, ...toRangeParams(range) } } }),
     ),
   );
 
@@ -50,7 +50,7 @@ export const useSeries = (
   useRangeQuery([range, id, points], () =>
     answer(
       api.GET("/monitors/{id}/series", {
-        params: { path: { id }, query: { points, ...rangeParams(range) } },
+        params: { path: { id }, query: { points, ...toRangeParams(range) } },
       }),
     ),
   );

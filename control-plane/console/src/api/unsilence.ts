@@ -22,7 +22,8 @@ function coversOnlyIncident(
 }
 
 /**
- * A silence that also covers other monitors or incidents is only ended if `confirmShared` agrees.
+ * Ends the incident's silences. A silence that also covers other monitors or incidents is only
+ * ended if `confirmShared` resolves to true.
  */
 export async function unsilenceIncident(
   incident: Incident,
@@ -37,13 +38,13 @@ export async function unsilenceIncident(
     api.GET("/incidents/{id}/follow-ups", byId(incident.id)),
   );
 
-  const coversOwnMembers = ({ matchers: { monitors = [] } }: Silence): boolean =>
+  const coversOnlyOwnTeamsMonitors = ({ matchers: { monitors = [] } }: Silence): boolean =>
     own_teams !== undefined &&
     monitors.length > 0 &&
     monitors.every((name) => subjects.includes(name));
 
   for (const silence of silences) {
-    if (coversOnlyIncident(silence, incident) || coversOwnMembers(silence)) {
+    if (coversOnlyIncident(silence, incident) || coversOnlyOwnTeamsMonitors(silence)) {
       await api.DELETE("/silences/{id}", byId(silence.id));
     }
   }

@@ -2,7 +2,7 @@
 import { signedIn } from "../api/client";
 import { href, path, query, readdress } from "../routes";
 
-const STORAGE_KEY = "hyperverge-return-to";
+const RETURN_URL_STORAGE_KEY = "hyperverge-return-to";
 
 export function rememberPage(): void {
   // A retry after a failed sign-in keeps the page from the first attempt.
@@ -10,15 +10,15 @@ export function rememberPage(): void {
 
   // Don't return to the invitation page, because signing in consumes the invitation.
   sessionStorage.setItem(
-    STORAGE_KEY,
+    RETURN_URL_STORAGE_KEY,
     path.value === "/join" ? "/" : path.value + location.search + location.hash,
   );
 }
 
 signedIn.subscribe((isSignedIn) => {
-  const page = sessionStorage.getItem(STORAGE_KEY);
+  const page = sessionStorage.getItem(RETURN_URL_STORAGE_KEY);
   if (!isSignedIn || page === null) return;
 
-  sessionStorage.removeItem(STORAGE_KEY);
+  sessionStorage.removeItem(RETURN_URL_STORAGE_KEY);
   if (path.peek() === "/") readdress(href(page));
 });

@@ -1,5 +1,5 @@
-// Which team a resource belongs to, and whether a user may change it. The API checks each request
-// again.
+// Determines which team owns a resource, and whether a user may change it. These checks only affect
+// the UI, because the API enforces permissions separately.
 import type { Channel, Me } from "../api/types";
 
 /** A team's name. An empty value or `*` means that the organisation owns the resource. */
@@ -22,7 +22,7 @@ export const describeRole = (user: Member): string =>
 /**
  * The path of the field that specifies the team, for each kind of resource in a configuration file.
  */
-const TEAM_FIELDS: Record<string, string[]> = {
+const TEAM_FIELD_PATHS: Record<string, string[]> = {
   Monitor: ["labels", "team"],
   Channel: ["team"],
   StatusPage: ["team"],
@@ -30,12 +30,14 @@ const TEAM_FIELDS: Record<string, string[]> = {
   MaintenanceWindow: ["matchers", "labels", "team"],
 };
 
-function withDefault(value: unknown, [key, ...rest]: string[], team: string): unknown {
+function withDefaultTeam(value: unknown, [key, ...rest]: string[], team: string): unknown {
   if (key === undefined) return value ?? team;
   const fields = (value ?? {}) as Record<string, unknown>;
-  return { ...fields, [key]: withDefault(fields[key], rest, team) };
+  return { ...fields, [key]: withDefaultTeam(fields[key], rest, team) };
 }
 
 /** Assigns an imported resource to `team`, unless it specifies a team. */
 export const assignTeam = <T extends Record<string, unknown>>(resource: T, team: Team): T =>
-  team ? (withDefault(resource, TEAM_FIELDS[String(resource.kind)] ?? [], team) as T) : resource;
+  team
+    ? (withDefaultTeam(resource, TEAM_FIELD_PATHS[String(resource.kind)] ?? [], team) as T)
+    : resource;

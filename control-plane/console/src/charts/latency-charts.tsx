@@ -1,4 +1,4 @@
-// A monitor's charts: response time by region, and the timing breakdown for one region.
+// Renders a monitor's charts: response time by region, and the timing breakdown for one region.
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { MonitorSeries, RegionFigures, SeriesPoint } from "../api/types";
@@ -12,11 +12,11 @@ import { Plot } from "./plot";
 import {
   BaselineBand,
   FailureMarks,
-  BaselineLimit,
-  Line,
+  BaselineLimitLine,
+  RegionLine,
   PhaseAreas,
   SlowdownStripes,
-  Swatch,
+  RegionSwatch,
 } from "./plot-layers";
 
 interface ChartProps {
@@ -26,13 +26,13 @@ interface ChartProps {
   selected: RegionFigures;
 }
 
-const seriesSteps = ({ from, step, regions }: MonitorSeries): TimeSteps => ({
+const toTimeSteps = ({ from, step, regions }: MonitorSeries): TimeSteps => ({
   from: Date.parse(from),
   stepMs: milliseconds(step),
   steps: regions[0]?.points.length ?? 1,
 });
 
-const timeLabel = (scale: Scale, step: number | null): string =>
+const formatStepLabel = (scale: Scale, step: number | null): string =>
   step === null
     ? `${span(scale.stepMs)} intervals${scale.isLogarithmic ? ", log scale" : ""}`
     : fullWithSeconds(scale.from + step * scale.stepMs);
@@ -60,7 +60,7 @@ export function RegionsChart({
   const scale = useMemo(
     () =>
       createScale(
-        seriesSteps(series),
+        toTimeSteps(series),
         [
           baseline?.usual,
           baseline?.limit,
@@ -82,7 +82,7 @@ export function RegionsChart({
     };
   });
 
-  const time = timeLabel(scale, activeStep);
+  const time = formatStepLabel(scale, activeStep);
 
   return (
     <>
@@ -102,7 +102,7 @@ export function RegionsChart({
         {lines
           .toSorted((a, b) => Number(a.isSelected) - Number(b.isSelected))
           .map(({ region, regionIndex, points, isSelected }) => (
-            <Line
+            <RegionLine
               key={region}
               points={points}
               quantile={quantile}
@@ -135,7 +135,7 @@ export function RegionsChart({
             aria-pressed={isSelected}
             onClick={() => narrow({ focus: region })}
           >
-            <Swatch regionIndex={regionIndex} /> <span>{region}</span> <b>{value}</b>
+            <RegionSwatch regionIndex={regionIndex} /> <span>{region}</span> <b>{value}</b>
           </button>
         ))}
       </div>
@@ -155,7 +155,7 @@ export function PhasesChart({ series, selected }: Omit<ChartProps, "regionStats"
   const scale = useMemo(
     () =>
       createScale(
-        seriesSteps(series),
+        toTimeSteps(series),
         [band?.limit, ...points.map((point) => total(point.phases))],
         "areas",
       ),
@@ -164,7 +164,7 @@ export function PhasesChart({ series, selected }: Omit<ChartProps, "regionStats"
 
   const timings = activeStep === null ? selected.phases : points[activeStep]?.phases;
   const phases = PHASES.filter((phase) => selected.phases[phase] || timings?.[phase]);
-  const time = activeStep === null ? "Median for this period" : timeLabel(scale, activeStep);
+  const time = activeStep === null ? "Median for this period" : formatStepLabel(scale, activeStep);
 
   return (
     <>
@@ -180,7 +180,7 @@ export function PhasesChart({ series, selected }: Omit<ChartProps, "regionStats"
       >
         <SlowdownStripes slowdowns={selected.slowdowns} scale={scale} />
         <PhaseAreas points={points} scale={scale} />
-        {band && <BaselineLimit band={band} scale={scale} />}
+        {band && <BaselineLimitLine band={band} scale={scale} />}
         <FailureMarks series={regionSeries} scale={scale} />
       </Plot>
       <p class="legend">

@@ -6,21 +6,21 @@ import type { Quantile } from "../regions/grading";
 import { VIEWBOX_SIZE, type Scale } from "./scale";
 import { PHASES } from "../words";
 
-const COLOUR_COUNT = 6;
-/** Five patterns and six colours give 30 distinct line styles. */
+const REGION_COLOUR_COUNT = 6;
+/** Five dash patterns combined with six colours give 30 regions distinct line styles. */
 const DASH_PATTERNS = ["none", "7 4", "1 4", "12 4 1 4", "3 6"];
 /** Keeps a short slowdown or failure visible in a long range. */
-const MIN_STRIPE_WIDTH = 3;
-const FAILURE_HEIGHT = 30;
+const MIN_STRIPE_VIEWBOX_WIDTH = 3;
+const FAILURE_MARK_VIEWBOX_HEIGHT = 30;
 
-const lineStyle = (regionIndex: number): CSSProperties => ({
-  stroke: `var(--region-${regionIndex % COLOUR_COUNT})`,
+const regionLineStyle = (regionIndex: number): CSSProperties => ({
+  stroke: `var(--region-${regionIndex % REGION_COLOUR_COUNT})`,
   strokeDasharray: DASH_PATTERNS[regionIndex % DASH_PATTERNS.length],
 });
 
-export const Swatch = ({ regionIndex }: { regionIndex: number }): JSX.Element => (
+export const RegionSwatch = ({ regionIndex }: { regionIndex: number }): JSX.Element => (
   <svg class="swatch" viewBox="0 0 24 8" aria-hidden="true">
-    <path class="line" style={lineStyle(regionIndex)} d="M1 4H23" />
+    <path class="line" style={regionLineStyle(regionIndex)} d="M1 4H23" />
   </svg>
 );
 
@@ -32,8 +32,8 @@ interface LineProps {
   scale: Scale;
 }
 
-/** Leaves a gap for intervals without a successful check. */
-export const Line = memo(
+/** Draws one region's response times. The line breaks at intervals without a successful check. */
+export const RegionLine = memo(
   ({ points, quantile, regionIndex, isSelected, scale }: LineProps): JSX.Element => {
     const segments = points.map((point, step) => {
       const value = point[quantile];
@@ -44,7 +44,7 @@ export const Line = memo(
     return (
       <path
         class={isSelected ? "line chosen" : "line"}
-        style={lineStyle(regionIndex)}
+        style={regionLineStyle(regionIndex)}
         d={segments.join("")}
       />
     );
@@ -79,7 +79,7 @@ export const PhaseAreas = memo(
   },
 );
 
-interface BaselineLimitProps {
+interface BaselineLimitLineProps {
   band: LatencyBand;
   scale: Scale;
 }
@@ -87,7 +87,7 @@ interface BaselineLimitProps {
 /**
  * Draws only the baseline's upper limit, because a filled band is hard to see over stacked areas.
  */
-export const BaselineLimit = ({ band, scale }: BaselineLimitProps): JSX.Element => (
+export const BaselineLimitLine = ({ band, scale }: BaselineLimitLineProps): JSX.Element => (
   <path class="limit" d={`M0 ${scale.y(band.limit)}H${VIEWBOX_SIZE}`} />
 );
 
@@ -99,13 +99,13 @@ export const BaselineBand = ({ band, scale }: { band: LatencyBand; scale: Scale 
       y={scale.y(band.limit)}
       height={scale.y(band.usual) - scale.y(band.limit)}
     />
-    <BaselineLimit band={band} scale={scale} />
+    <BaselineLimitLine band={band} scale={scale} />
   </>
 );
 
-function stripePath(scale: Scale, from: number, to: number, height: number): string {
-  const left = Math.min(scale.x(from), VIEWBOX_SIZE - MIN_STRIPE_WIDTH);
-  return `M${left} ${VIEWBOX_SIZE}v${-height}H${Math.max(scale.x(to), left + MIN_STRIPE_WIDTH)}v${height}Z`;
+function buildStripePath(scale: Scale, from: number, to: number, height: number): string {
+  const left = Math.min(scale.x(from), VIEWBOX_SIZE - MIN_STRIPE_VIEWBOX_WIDTH);
+  return `M${left} ${VIEWBOX_SIZE}v${-height}H${Math.max(scale.x(to), left + MIN_STRIPE_VIEWBOX_WIDTH)}v${height}Z`;
 }
 
 interface SlowdownStripesProps {
@@ -115,7 +115,7 @@ interface SlowdownStripesProps {
 
 export function SlowdownStripes({ slowdowns, scale }: SlowdownStripesProps): JSX.Element {
   const stripes = slowdowns.map(({ started_at, ended_at }) =>
-    stripePath(
+    buildStripePath(
       scale,
       Date.parse(started_at),
       ended_at ? Date.parse(ended_at) : scale.to,
@@ -136,7 +136,9 @@ export const FailureMarks = memo(
       <path
         class="failure-marks"
         d={[...failureTimes]
-          .map((time) => stripePath(scale, time, time + scale.stepMs, FAILURE_HEIGHT))
+          .map((time) =>
+            buildStripePath(scale, time, time + scale.stepMs, FAILURE_MARK_VIEWBOX_HEIGHT),
+          )
           .join("")}
       />
     );

@@ -8,10 +8,10 @@ import { exactMillis } from "../time";
 import { Axis } from "../parts/axis";
 import { setTimeRange } from "./range-picker";
 
-/** Shorter drags are treated as clicks. */
+/** A drag shorter than this is treated as a click, and doesn't zoom the chart. */
 const MIN_DRAG_PX = 12;
 /** Page Up and Page Down move the cursor by this fraction of the chart's width. */
-const PAGE_KEY_FRACTION = 0.1;
+const PAGE_KEY_JUMP_FRACTION = 0.1;
 
 interface PlotProps {
   label: string;
@@ -33,18 +33,18 @@ export function Plot({
   children,
 }: PlotProps): JSX.Element {
   /** Where the current selection started, as an interval index and a screen position. */
-  const [selectionStart, setAnchor] = useState<{ step: number; px: number } | null>(null);
+  const [selectionStart, setSelectionStart] = useState<{ step: number; px: number } | null>(null);
   const lastStep = scale.steps - 1;
   const clampStep = (step: number): number => Math.max(0, Math.min(lastStep, Math.floor(step)));
-  const stepTime = (step: number): number => scale.from + step * scale.stepMs;
+  const stepToTimestamp = (step: number): number => scale.from + step * scale.stepMs;
 
-  const stepAt = (event: PointerEvent): number => {
+  const stepAtPointer = (event: PointerEvent): number => {
     const box = (event.currentTarget as Element).getBoundingClientRect();
     return clampStep(((event.clientX - box.left) / box.width) * scale.steps);
   };
 
   const clearSelection = (): void => {
-    setAnchor(null);
+    setSelectionStart(null);
     setActiveStep(null);
   };
 
@@ -56,8 +56,8 @@ export function Plot({
   const zoomToSteps = (startStep: number, endStep: number): void =>
     zoomTo(
       periodBetween(
-        stepTime(Math.min(startStep, endStep)),
-        stepTime(Math.max(startStep, endStep) + 1),
+        stepToTimestamp(Math.min(startStep, endStep)),
+        stepToTimestamp(Math.max(startStep, endStep) + 1),
         now(),
       ),
     );
@@ -65,21 +65,21 @@ export function Plot({
   const handlePointerDown = (event: PointerEvent): void => {
     if (event.button !== 0) return;
     (event.currentTarget as Element).setPointerCapture(event.pointerId);
-    setAnchor({ step: stepAt(event), px: event.clientX });
-    setActiveStep(stepAt(event));
+    setSelectionStart({ step: stepAtPointer(event), px: event.clientX });
+    setActiveStep(stepAtPointer(event));
   };
 
   const handlePointerUp = (event: PointerEvent): void => {
     if (selectionStart && Math.abs(event.clientX - selectionStart.px) >= MIN_DRAG_PX) {
-      zoomToSteps(selectionStart.step, stepAt(event));
+      zoomToSteps(selectionStart.step, stepAtPointer(event));
     } else {
-      setAnchor(null);
+      setSelectionStart(null);
     }
   };
 
   const handleKeyDown = (event: KeyboardEvent): void => {
     const currentStep = activeStep ?? lastStep;
-    const pageSteps = Math.ceil(scale.steps * PAGE_KEY_FRACTION);
+    const pageSteps = Math.ceil(scale.steps * PAGE_KEY_JUMP_FRACTION);
     const targetStep = {
       ArrowLeft: currentStep - 1,
       ArrowRight: currentStep + 1,
@@ -92,12 +92,12 @@ export function Plot({
     const zoomFactor =
       event.ctrlKey || event.metaKey ? undefined : { "+": 0.5, "=": 0.5, "-": 2 }[event.key];
     if (targetStep !== undefined) {
-      setAnchor(event.shiftKey ? (selectionStart ?? { step: currentStep, px: 0 }) : null);
+      setSelectionStart(event.shiftKey ? (selectionStart ?? { step: currentStep, px: 0 }) : null);
       setActiveStep(clampStep(targetStep));
     } else if (zoomFactor) {
       zoomTo(
         periodAround(
-          activeStep === null ? (scale.from + scale.to) / 2 : stepTime(currentStep + 0.5),
+          activeStep === null ? (scale.from + scale.to) / 2 : stepToTimestamp(currentStep + 0.5),
           (scale.to - scale.from) * zoomFactor,
           now(),
         ),
@@ -135,7 +135,7 @@ export function Plot({
         aria-valuenow={activeStep ?? lastStep}
         aria-valuetext={valueText}
         onPointerDown={handlePointerDown}
-        onPointerMove={(event) => setActiveStep(stepAt(event))}
+        onPointerMove={(event) => setActiveStep(stepAtPointer(event))}
         onPointerUp={handlePointerUp}
         onPointerCancel={clearSelection}
         onPointerLeave={(event) => event.pointerType === "mouse" && clearSelection()}

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { now } from "../api/client";
-import { RANGE_PRESETS, type Period, type TimeRange, toPeriod, rangeQuery } from "./time-range";
+import { RANGE_PRESETS, type Period, type TimeRange, toPeriod, toRangeQuery } from "./time-range";
 import { narrow } from "../routes";
 import { utc } from "../time";
 import { Field, Tabs } from "../parts/form";
@@ -12,9 +12,9 @@ const RANGE_OPTIONS = [
   ["custom", "Custom"] as const,
 ];
 
-/** Also resets pagination, because a cursor is only valid for its original range. */
+/** Stores the range in the URL and resets pagination, because a cursor only fits its own range. */
 export const setTimeRange = (range: TimeRange): void =>
-  narrow({ range: null, from: null, to: null, cursor: null, ...rangeQuery(range) });
+  narrow({ range: null, from: null, to: null, cursor: null, ...toRangeQuery(range) });
 
 const toInputValue = (timestamp: number): string =>
   new Date(timestamp - (utc.value ? 0 : new Date(timestamp).getTimezoneOffset() * 60_000))
@@ -63,7 +63,7 @@ function CustomRangeForm({ period }: { period: Period }): JSX.Element {
   });
   const from = fromInputValue(inputs.from);
   const to = fromInputValue(inputs.to);
-  const problem = validatePeriod({ from, to });
+  const validationError = validatePeriod({ from, to });
 
   const submit = (event: Event): void => {
     event.preventDefault();
@@ -82,12 +82,12 @@ function CustomRangeForm({ period }: { period: Period }): JSX.Element {
           />
         </Field>
       ))}
-      <button type="submit" class="button" disabled={problem !== ""}>
+      <button type="submit" class="button" disabled={validationError !== ""}>
         Show
       </button>
-      {problem && (
+      {validationError && (
         <span class="rule" role="alert">
-          {problem}
+          {validationError}
         </span>
       )}
     </form>

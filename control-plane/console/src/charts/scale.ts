@@ -5,8 +5,11 @@ import type { Period } from "./time-range";
 /** The width and height of the SVG `viewBox`, which is stretched to fit the page. */
 export const VIEWBOX_SIZE = 1000;
 const Y_TICK_COUNT = 4;
-/** Above this ratio the scale is logarithmic, so that one slow region doesn't flatten the rest. */
-const MAX_LINEAR_RATIO = 15;
+/**
+ * The y-axis is logarithmic if the highest value exceeds the lowest by more than this factor, so
+ * that one slow region doesn't flatten the other lines.
+ */
+const LOG_SCALE_THRESHOLD_RATIO = 15;
 
 export interface TimeSteps {
   from: number;
@@ -41,7 +44,7 @@ export function createScale(
   kind: "lines" | "areas",
 ): Scale {
   const [lowest = 1, highest = 1] = extent(durations, (ms) => ms || undefined);
-  const isLogarithmic = kind === "lines" && highest > lowest * MAX_LINEAR_RATIO;
+  const isLogarithmic = kind === "lines" && highest > lowest * LOG_SCALE_THRESHOLD_RATIO;
   const yTicks = isLogarithmic
     ? logarithmicTicks(lowest, highest)
     : ticks(...nice(0, highest, Y_TICK_COUNT), Y_TICK_COUNT);

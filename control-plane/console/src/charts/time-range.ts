@@ -1,4 +1,4 @@
-// A page's time range, which is stored in the URL as `range=7d` or as `from` and `to`.
+// Parses a page's time range, which is stored in the URL as `range=7d` or as `from` and `to`.
 import { milliseconds } from "../time";
 
 export const RANGE_PRESETS = ["15m", "1h", "24h", "7d", "30d", "90d"] as const;
@@ -13,7 +13,7 @@ export interface Period {
 /** Presets are relative, and always end at the current time. */
 export type TimeRange = Preset | Period;
 
-/** The zoom limit, which matches the API's finest resolution. */
+/** The shortest period that a chart can zoom in to, which is the API's finest resolution. */
 const MIN_PERIOD_MS = 5000;
 
 /** Parses Unix milliseconds or an RFC 3339 timestamp. Returns NaN if the text is invalid. */
@@ -34,7 +34,7 @@ export const toPeriod = (range: TimeRange, now: number): Period =>
   typeof range === "string" ? { from: now - milliseconds(range), to: now } : range;
 
 /** Converts a time range into URL query parameters. */
-export const rangeQuery = (range: TimeRange): Record<string, string> =>
+export const toRangeQuery = (range: TimeRange): Record<string, string> =>
   typeof range === "string" ? { range } : { from: String(range.from), to: String(range.to) };
 
 /**

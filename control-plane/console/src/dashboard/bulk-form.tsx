@@ -18,13 +18,13 @@ const SETTING_TABS = [
   ["notify", "Channels"],
 ] as const;
 
-const monitorLabels = (id: string): Record<string, string> =>
+const getMonitorLabels = (id: string): Record<string, string> =>
   live.value?.items.get(id)?.labels ?? {};
 
 /** Records the current values of the given labels, and returns a function that restores them. */
 function snapshotLabels(ids: string[], names: string[]): () => Promise<void> {
   const idsByLabels = Map.groupBy(ids, (id) =>
-    JSON.stringify(names.map((name) => [name, monitorLabels(id)[name] ?? null])),
+    JSON.stringify(names.map((name) => [name, getMonitorLabels(id)[name] ?? null])),
   );
   return async () => {
     for (const [labels, monitorIds] of idsByLabels) {
@@ -57,7 +57,7 @@ export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): 
     close();
   };
 
-  const existingLabels = [...new Set(ids.flatMap((id) => Object.keys(monitorLabels(id))))]
+  const existingLabels = [...new Set(ids.flatMap((id) => Object.keys(getMonitorLabels(id))))]
     .filter((name) => name !== "team" || hasRole("editor"))
     .sort()
     .map((value) => ({ value }));

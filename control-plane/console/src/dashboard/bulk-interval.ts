@@ -5,7 +5,7 @@ import type { FieldProblem } from "../api/types";
 export const timeoutExceedsInterval = ({ errors }: { errors: FieldProblem[] }): boolean =>
   errors.some(({ field, rule }) => field === "timeout" && rule.includes("the interval"));
 
-/** Also excludes monitors that haven't loaded, because they might be heartbeat monitors. */
+/** Removes the IDs of heartbeat monitors, and of monitors whose type hasn't loaded yet. */
 export const excludeHeartbeats = (
   ids: string[],
   monitors?: ReadonlyMap<string, { kind: string }>,

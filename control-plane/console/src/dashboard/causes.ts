@@ -9,7 +9,10 @@ export interface CauseGroup {
   isExpanded: boolean;
 }
 
-/** Each group's row replaces the row of its first monitor. `expanded` contains group IDs. */
+/**
+ * Replaces monitors in the same incident group with one row, at the first monitor's position.
+ * `expanded` contains the IDs of the groups whose monitors are listed below that row.
+ */
 export function collapseByCause(
   items: BoardItem[],
   members: Incident[],

@@ -2,7 +2,7 @@
 import type { BoardCounts } from "../api/types";
 import type { State } from "../words";
 
-/** The API also counts unconfirmed failures as `up`. */
+/** Subtracts unconfirmed failures from `up`, because the API includes them in both counts. */
 export function countsByState({
   down,
   degraded,

@@ -1,4 +1,5 @@
-// A notice for demo data. `generate-past` only adds history to monitors labelled `past:generated`.
+// Tells the user that some history is sample data. The demo's `generate-past` command creates that
+// history for monitors with the label `past:generated`.
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { plural } from "../time";

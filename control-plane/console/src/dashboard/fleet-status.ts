@@ -4,9 +4,9 @@ import { behindSeconds, firstPage, live, silentSince } from "../api/board";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageAgent, PageRegionDifference } from "../api/types";
 import { useDifferences } from "../regions/differences";
-import { type OfflineRegions, offlineRegions } from "./offline";
+import { type OfflineRegions, findOfflineRegions } from "./offline";
 import { type RegionSummary, summariseRegions } from "./region-summary";
-import { filterBoardByTeams, filterDifferences } from "./teams";
+import { filterBoardByTeams, filterDifferencesByMonitors } from "./teams";
 
 const REFRESH_SECONDS = 5;
 /**
@@ -35,11 +35,11 @@ export const useAgents = (): Loaded<PageAgent> =>
 
 /** The result is memoised until the set of offline regions changes. */
 export function useOfflineRegions({ data }: Loaded<PageAgent>): OfflineRegions {
-  const lastHeartbeatByRegion = offlineRegions(data?.items ?? []);
+  const lastHeartbeatByRegion = findOfflineRegions(data?.items ?? []);
   return useMemo(() => lastHeartbeatByRegion, [[...lastHeartbeatByRegion].join()]);
 }
 
-/** `teams` is comma-separated, or empty for all monitors. */
+/** `teams` is a comma-separated list of team names. An empty string includes all monitors. */
 export function useFleetStatus(teams = ""): FleetStatus {
   const fullBoard = live.value ?? firstPage.value;
   const board = useMemo(
@@ -51,7 +51,7 @@ export function useFleetStatus(teams = ""): FleetStatus {
   const data = useMemo(
     () =>
       teams && board && allDifferences.data
-        ? filterDifferences(allDifferences.data, board.items)
+        ? filterDifferencesByMonitors(allDifferences.data, board.items)
         : allDifferences.data,
     [allDifferences.data, board, teams],
   );

@@ -88,7 +88,9 @@ interface MonitorRowProps {
   rowIndex: number;
   layout: RowLayout;
   hasColumns: boolean;
-  /** Passed separately because the duration changes even when `item` doesn't. */
+  /**
+   * Text such as `Down for 3m`. It is a separate prop because it changes even when `item` doesn't.
+   */
   statusText: string;
   regions: string[];
   /** Comma-separated rather than an array, so that `memo` can compare it by value. */
@@ -157,7 +159,7 @@ export const MonitorRow = memo(
         )}
         <span role="cell" class="past">
           {cachedHistory && hasSameVerdict(cachedHistory.asked, item) && (
-            <Uptime history={cachedHistory.history} />
+            <UptimeSummary history={cachedHistory.history} />
           )}
           {history && layout === "whole" && (
             <DayStrip
@@ -175,9 +177,10 @@ export const MonitorRow = memo(
 );
 
 /**
- * Failures below quorum don't reduce uptime, so the check success rate is shown too if it is lower.
+ * Shows the 90-day uptime, and also the check success rate if that is lower. They differ because
+ * uptime ignores failures in too few regions to mark the monitor as down.
  */
-function Uptime({ history: { uptime, checks } }: { history: MonitorHistory }): JSX.Element {
+function UptimeSummary({ history: { uptime, checks } }: { history: MonitorHistory }): JSX.Element {
   const uptimeRatio = uptime["90"];
   const successRate = checks?.good_share;
   const showsSuccessRate =

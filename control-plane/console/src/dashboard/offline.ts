@@ -13,7 +13,7 @@ const OFFLINE_STATUS: BoardSeat = { state: "unknown", reason: "silent" };
 export const isOffline = (agent: Agent): boolean =>
   Boolean(agent.lost_at) && !agent.draining && !(agent.ephemeral && !agent.monitors);
 
-export function offlineRegions(agents: Agent[]): OfflineRegions {
+export function findOfflineRegions(agents: Agent[]): OfflineRegions {
   const offlineEntries = [...group(agents, ({ region }) => region)].filter(([, regionAgents]) =>
     regionAgents.every(isOffline),
   );
@@ -38,14 +38,14 @@ export const markOfflineStats = (
       : stats,
   );
 
-/** Show "no data" instead of "up" if all of the monitor's regions are offline. */
+/** Changes a monitor's status from "up" to "no data" if all of its regions are offline. */
 export function markOfflineMonitors(board: Live, lastHeartbeatByRegion: OfflineRegions): Live {
   if (lastHeartbeatByRegion.size === 0) return board;
 
   const lastSeen = board.regions.map((region) => lastHeartbeatByRegion.get(region));
   const counts = { ...board.counts };
 
-  const markMonitor = (item: BoardItem): BoardItem => {
+  const applyOfflineRegions = (item: BoardItem): BoardItem => {
     const offlineTimes = lastSeen.filter((_, index) => item.seats[index]);
     if (!offlineTimes.some(Boolean)) return item;
 
@@ -69,6 +69,6 @@ export function markOfflineMonitors(board: Live, lastHeartbeatByRegion: OfflineR
     };
   };
 
-  const items = new Map([...board.items].map(([id, item]) => [id, markMonitor(item)]));
+  const items = new Map([...board.items].map(([id, item]) => [id, applyOfflineRegions(item)]));
   return { regions: board.regions, counts, items };
 }

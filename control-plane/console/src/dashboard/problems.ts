@@ -9,12 +9,12 @@ import type {
   Incident,
 } from "../api/types";
 import {
-  causePath,
+  primaryIncidentPath,
   failingRegions,
-  groupNotificationState,
+  describeGroupNotificationState,
   groupTitle,
   incidentState,
-  notificationState,
+  describeNotificationState,
   sharedCause,
 } from "../incidents/summary";
 import { splitTarget } from "../monitor-form/normalise";
@@ -24,12 +24,13 @@ import { isOffline } from "./offline";
 import type { RegionSummary } from "./region-summary";
 
 /**
- * Above this limit, the regions aren't listed. The incident's summary still includes their count.
+ * If more regions than this are failing, the banner omits their names. The incident's summary still
+ * says how many there are.
  */
 const MAX_REGION_NAMES = 6;
-const MIN_SIMILAR_FAILURES = 3;
+const MIN_FAILURES_PER_HOST_BANNER = 3;
 /** The kinds of incident whose summary can be capitalised, because it never starts with a name. */
-const CAPITALISED_KINDS = ["agent", "region", "database"];
+const KINDS_WITH_CAPITALISED_SUMMARY = ["agent", "region", "database"];
 
 export interface ActiveProblem {
   /** Outages are shown in red, and other problems as warnings. */
@@ -47,9 +48,9 @@ export interface ActiveProblem {
 
 export interface ProblemSources {
   counts: BoardCounts;
-  /** One incident per cause. */
+  /** The open incidents, with one incident representing each group. */
   incidents: Incident[];
-  /** The unresolved group members that have loaded so far. */
+  /** The unresolved incidents in those groups, as far as they have loaded. */
   members?: Incident[];
   agents: Agent[];
   channels: Channel[];
@@ -61,7 +62,7 @@ const DELIVERY_RETRY_NOTE =
 
 const channelFailureTitle = (name: string): string => `Notifications to ${name} are failing`;
 
-export function incidentProblem(incident: Incident, monitor?: BoardItem): ActiveProblem {
+export function incidentToProblem(incident: Incident, monitor?: BoardItem): ActiveProblem {
   const { subject, summary } = incident;
   const group = sharedCause(incident);
   const commonFields = {
@@ -80,7 +81,7 @@ export function incidentProblem(incident: Incident, monitor?: BoardItem): Active
       notes: [
         `Last error: ${incident.delivery_error ?? summary}`,
         DELIVERY_RETRY_NOTE,
-        ...notificationState(incident),
+        ...describeNotificationState(incident),
       ],
     };
   }
@@ -89,23 +90,23 @@ export function incidentProblem(incident: Incident, monitor?: BoardItem): Active
 
   return {
     ...commonFields,
-    title: CAPITALISED_KINDS.includes(subject.kind)
+    title: KINDS_WITH_CAPITALISED_SUMMARY.includes(subject.kind)
       ? summary.charAt(0).toUpperCase() + summary.slice(1)
       : summary,
     notes: [
       ...(failingRegionNames.length > 1 && failingRegionNames.length <= MAX_REGION_NAMES
         ? [`In ${failingRegionNames.join(", ")}`]
         : []),
-      ...notificationState(incident, monitor?.held_until),
+      ...describeNotificationState(incident, monitor?.held_until),
       ...(group ? [`Part of a larger incident: ${group.summary}`] : []),
     ],
   };
 }
 
-const earliestStart = (incidents: Incident[]): string | undefined =>
+const earliestStartTime = (incidents: Incident[]): string | undefined =>
   least(incidents, ({ started_at }) => Date.parse(started_at))?.started_at;
 
-function groupProblem(
+function groupToProblem(
   incident: Incident,
   group: GroupReference,
   { members = [], monitors }: ProblemSources,
@@ -128,23 +129,23 @@ function groupProblem(
         incidents.map(({ subject }) => subject.name),
         count,
       ),
-      ...groupNotificationState(group, isSuppressed),
+      ...describeGroupNotificationState(group, isSuppressed),
     ],
-    since: earliestStart(incidents),
+    since: earliestStartTime(incidents),
     subjectIds,
-    to: causePath(incident),
+    to: primaryIncidentPath(incident),
   };
 }
 
-function incidentOrGroupProblem(incident: Incident, sources: ProblemSources): ActiveProblem {
+function incidentOrGroupToProblem(incident: Incident, sources: ProblemSources): ActiveProblem {
   const group = sharedCause(incident);
   return group
-    ? groupProblem(incident, group, sources)
-    : incidentProblem(incident, sources.monitors?.get(incident.subject.id));
+    ? groupToProblem(incident, group, sources)
+    : incidentToProblem(incident, sources.monitors?.get(incident.subject.id));
 }
 
-/** Returns the host of an incident that may still be waiting to be grouped. */
-function ungroupedHost(
+/** Returns the monitor's host if the incident may still join a group, or else an empty string. */
+function hostAwaitingGrouping(
   { group, notified, acknowledged_by, subject }: Incident,
   { monitors }: ProblemSources,
 ): string {
@@ -155,17 +156,17 @@ function ungroupedHost(
 }
 
 /**
- * Incidents are only grouped when their alert is due. Until then, identical failures on one host
- * share a banner.
+ * Converts incidents into banners. The server doesn't group incidents until their alert is due, so
+ * until then identical failures on one host are merged into one banner here.
  */
-function incidentProblems(incidents: Incident[], sources: ProblemSources): ActiveProblem[] {
+function incidentsToProblems(incidents: Incident[], sources: ProblemSources): ActiveProblem[] {
   return flatGroup(
     incidents,
-    (incident) => ungroupedHost(incident, sources),
+    (incident) => hostAwaitingGrouping(incident, sources),
     ({ cause }) => cause,
   ).flatMap(([host, , similarIncidents]) => {
-    if (!host || similarIncidents.length < MIN_SIMILAR_FAILURES) {
-      return similarIncidents.map((incident) => incidentOrGroupProblem(incident, sources));
+    if (!host || similarIncidents.length < MIN_FAILURES_PER_HOST_BANNER) {
+      return similarIncidents.map((incident) => incidentOrGroupToProblem(incident, sources));
     }
 
     const subjectIds = similarIncidents.map(({ subject }) => subject.id);
@@ -178,7 +179,7 @@ function incidentProblems(incidents: Incident[], sources: ProblemSources): Activ
         abbreviateNames(similarIncidents.map(({ subject }) => subject.name)),
         isSuppressed ? "Notifications suppressed" : "No alert sent yet",
       ],
-      since: earliestStart(similarIncidents),
+      since: earliestStartTime(similarIncidents),
       subjectIds,
       to: "/incidents?state=unresolved",
     };
@@ -196,7 +197,7 @@ function countCoveredMonitors(
     return Number(incident.subject.kind === "monitor" && incidentState(incident) === verdict);
   }
 
-  return verdict === "degraded" || groupProblem(incident, group, sources).isOutage
+  return verdict === "degraded" || groupToProblem(incident, group, sources).isOutage
     ? (group.unresolved_count ?? 0)
     : 0;
 }
@@ -205,7 +206,7 @@ function countCoveredMonitors(
  * Returns all active problems, starting with unacknowledged outages. Offline agents and failing
  * channels are included immediately, without waiting for their incidents to open.
  */
-export function activeProblems(sources: ProblemSources): ActiveProblem[] {
+export function listActiveProblems(sources: ProblemSources): ActiveProblem[] {
   const { counts, incidents, agents, channels } = sources;
 
   const hasIncident = (kind: string, key: string): boolean =>
@@ -247,8 +248,8 @@ export function activeProblems(sources: ProblemSources): ActiveProblem[] {
       since: last_heartbeat_at,
       to: `/regions?view=agents#${id}`,
     })),
-    // Skip latency incidents, which are already shown as regional differences.
-    ...incidentProblems(
+    // Skip latency incidents, because the dashboard lists slow regions separately.
+    ...incidentsToProblems(
       incidents.filter(({ subject }) => subject.kind !== "latency"),
       sources,
     ),
@@ -263,7 +264,7 @@ export function activeProblems(sources: ProblemSources): ActiveProblem[] {
 }
 
 /** The status to show when there are no active problems. Missing data never counts as up. */
-export function overallStatus(
+export function getOverallStatus(
   counts: BoardCounts,
   regions: RegionSummary[],
   isComplete: boolean,

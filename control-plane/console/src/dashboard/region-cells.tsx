@@ -8,7 +8,7 @@ import { ORDER, STATE, type State, UNCONFIRMED, reasonLabel } from "../words";
 import { Badge, Glyph, shownState, toState } from "../parts/glyph";
 
 /** The number of characters that fit on one line of region badges. */
-const MAX_BADGE_LINE_LENGTH = 36;
+const MAX_BADGE_LINE_CHARS = 36;
 
 interface RegionCellsProps {
   item: BoardItem;
@@ -23,31 +23,34 @@ interface RegionCellProps {
   name?: string;
 }
 
-const displayState = (regionStatus: BoardSeat): State =>
+const toDisplayedState = (regionStatus: BoardSeat): State =>
   shownState(toState(regionStatus.state), regionStatus.failing_unconfirmed);
 
-/** For other problems, such as an expiring certificate, the reason is more useful than the time. */
-const showsDuration = (regionStatus: BoardSeat): boolean =>
-  displayState(regionStatus) === "up" ||
+/**
+ * Whether a cell shows the response time, which it does for healthy and slow regions. Other cells
+ * show the failure reason, such as an expiring certificate.
+ */
+const showsResponseTime = (regionStatus: BoardSeat): boolean =>
+  toDisplayedState(regionStatus) === "up" ||
   (regionStatus.state === "degraded" && regionStatus.reason === "latency");
 
-const httpStatus = ({ status }: BoardSeat): string | undefined =>
+const formatHttpStatus = ({ status }: BoardSeat): string | undefined =>
   status ? `HTTP ${status}` : undefined;
 
-function cellText({ regionStatus, isSlow, name }: RegionCellProps): string {
-  const detail = showsDuration(regionStatus)
+function formatCellText({ regionStatus, isSlow, name }: RegionCellProps): string {
+  const detail = showsResponseTime(regionStatus)
     ? millis(regionStatus.duration)
-    : (httpStatus(regionStatus) ?? shortReasonLabel(regionStatus.reason));
+    : (formatHttpStatus(regionStatus) ?? shortReasonLabel(regionStatus.reason));
   return [
     name,
-    isSlow && displayState(regionStatus) === "up" && "↑",
-    detail || STATE[displayState(regionStatus)],
+    isSlow && toDisplayedState(regionStatus) === "up" && "↑",
+    detail || STATE[toDisplayedState(regionStatus)],
   ]
     .filter(Boolean)
     .join(" ");
 }
 
-function cellTooltip(regionStatus: BoardSeat): string {
+function formatCellTooltip(regionStatus: BoardSeat): string {
   if (regionStatus.failing_unconfirmed) return UNCONFIRMED;
   return regionStatus.awaiting_check
     ? "Not checked since the failure started"
@@ -56,12 +59,12 @@ function cellTooltip(regionStatus: BoardSeat): string {
 
 function RegionCell(props: RegionCellProps): JSX.Element {
   const { regionStatus, isSlow, name } = props;
-  const state = displayState(regionStatus);
+  const state = toDisplayedState(regionStatus);
   const showsSlowdown = isSlow && state === "up";
   const classes = [
     "seat",
     showsSlowdown ? "degraded" : state,
-    showsDuration(regionStatus) ? "" : "worded",
+    showsResponseTime(regionStatus) ? "" : "worded",
     regionStatus.awaiting_check ? "awaiting" : "",
   ];
 
@@ -69,10 +72,10 @@ function RegionCell(props: RegionCellProps): JSX.Element {
     <span
       role={name ? undefined : "cell"}
       class={classes.join(" ")}
-      title={showsSlowdown ? "slower than usual" : cellTooltip(regionStatus)}
+      title={showsSlowdown ? "slower than usual" : formatCellTooltip(regionStatus)}
     >
       {state !== "up" && <Glyph state={state} label />}
-      {cellText(props)}
+      {formatCellText(props)}
     </span>
   );
 }
@@ -80,7 +83,7 @@ function RegionCell(props: RegionCellProps): JSX.Element {
 /** Returns the first region's status if all regions are failing in the same way. */
 function findSharedFailure({ seats, enabled }: BoardItem): BoardSeat | null {
   const [first, ...others] = seats.filter((regionStatus) => regionStatus !== null);
-  if (!enabled || !first?.reason || showsDuration(first) || others.length === 0) return null;
+  if (!enabled || !first?.reason || showsResponseTime(first) || others.length === 0) return null;
 
   return others.every(
     (regionStatus) =>
@@ -93,7 +96,7 @@ function findSharedFailure({ seats, enabled }: BoardItem): BoardSeat | null {
 }
 
 function AllRegionsBadge({ regionStatus }: { regionStatus: BoardSeat }): JSX.Element {
-  const failure = httpStatus(regionStatus) ?? reasonLabel(regionStatus.reason);
+  const failure = formatHttpStatus(regionStatus) ?? reasonLabel(regionStatus.reason);
   const text = regionStatus.state === "down" ? `${failure} in all regions` : failure;
   return <Badge state={toState(regionStatus.state)}>{text}</Badge>;
 }
@@ -144,10 +147,10 @@ export function CompactRegionList({ item, regions, slowRegions }: RegionCellsPro
   );
 
   const severityRank = ({ regionStatus }: RegionCellProps): number =>
-    ORDER.indexOf(displayState(regionStatus));
+    ORDER.indexOf(toDisplayedState(regionStatus));
 
   const unhealthyCells = cells
-    .filter(({ regionStatus, isSlow }) => isSlow || displayState(regionStatus) !== "up")
+    .filter(({ regionStatus, isSlow }) => isSlow || toDisplayedState(regionStatus) !== "up")
     .sort((a, b) => severityRank(a) - severityRank(b));
   if (unhealthyCells.length === 0) {
     return (
@@ -162,8 +165,8 @@ export function CompactRegionList({ item, regions, slowRegions }: RegionCellsPro
       index === 0 ||
       unhealthyCells
         .slice(0, index + 1)
-        .map(cellText)
-        .join("").length <= MAX_BADGE_LINE_LENGTH,
+        .map(formatCellText)
+        .join("").length <= MAX_BADGE_LINE_CHARS,
   );
 
   const hiddenCount = unhealthyCells.length - visibleCells.length;
@@ -186,11 +189,11 @@ export function CompactRegionList({ item, regions, slowRegions }: RegionCellsPro
 }
 
 /** The number of characters that fit on one line of plain text, without badges. */
-const MAX_TEXT_LINE_LENGTH = 52;
+const MAX_TEXT_LINE_CHARS = 52;
 
 function describeHealthyRegions(cells: RegionCellProps[]): string {
-  const fullText = cells.map(cellText).join(" · ");
-  if (fullText.length <= MAX_TEXT_LINE_LENGTH || cells.length === 1) return fullText;
+  const fullText = cells.map(formatCellText).join(" · ");
+  if (fullText.length <= MAX_TEXT_LINE_CHARS || cells.length === 1) return fullText;
 
   const durations = cells.flatMap(({ regionStatus }) => regionStatus.duration ?? []);
   const summary = `Up in ${cells.length} regions`;

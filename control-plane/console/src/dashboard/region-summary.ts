@@ -42,7 +42,7 @@ export function summariseRegions(input: RegionSummaryInput): RegionSummary[] {
   return tallyRegions(input).map((tally) => summariseRegion(tally, input));
 }
 
-function tallyState(status: BoardSeat): BoardSeat["state"] | "failing" | "awaiting" {
+function toTallyKey(status: BoardSeat): BoardSeat["state"] | "failing" | "awaiting" {
   if (status.failing_unconfirmed) return "failing";
   return status.awaiting_check ? "awaiting" : status.state;
 }
@@ -68,7 +68,7 @@ function tallyRegions({ regions, items }: RegionSummaryInput): RegionTally[] {
       const tally = tallies[index];
       if (!status || !tally) continue;
 
-      const state = tallyState(status);
+      const state = toTallyKey(status);
       tally[state] += 1;
       if (state === "up" && typeof status.duration === "number") {
         tally.durations.push(status.duration);

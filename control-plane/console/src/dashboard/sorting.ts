@@ -24,7 +24,9 @@ export function nextSortParam(current: SortOrder, column: string): string | null
 
 export const nameKey = ({ title, name }: BoardItem): string => title?.toLowerCase() ?? name;
 
-/** Much faster than `localeCompare`, and sufficient for ASCII. */
+/**
+ * Compares with `<` and `>`, which is much faster than `localeCompare` and sufficient for ASCII.
+ */
 export function compare<T extends string | number>(a: T, b: T): number {
   if (a < b) return -1;
   return a > b ? 1 : 0;

@@ -11,18 +11,18 @@ import { isOutlier } from "../regions/gaps";
 import { href } from "../routes";
 import { span } from "../time";
 import { MAX_PAGE_SIZE, type FleetStatus, hasLoaded } from "./fleet-status";
-import { type ActiveProblem, overallStatus, activeProblems } from "./problems";
+import { type ActiveProblem, getOverallStatus, listActiveProblems } from "./problems";
 
 const CHANNELS_REFRESH_SECONDS = 10;
 /** Limits the banners so that the monitor list stays on screen. */
 const MAX_BANNERS = 4;
-const ICONS = { up: CircleCheck, unknown: CircleDashed, degraded: TriangleAlert };
+const OVERALL_STATUS_ICONS = { up: CircleCheck, unknown: CircleDashed, degraded: TriangleAlert };
 
 interface StatusBannersProps {
   incidents: Pick<Loaded<PageIncident>, "data" | "error">;
   counts: BoardCounts | undefined;
   fleetStatus: FleetStatus;
-  /** The unresolved incidents in groups. */
+  /** The unresolved incidents that belong to an incident group. */
   members: Incident[];
 }
 
@@ -46,12 +46,13 @@ export function StatusBanners({
     monitors: live.value?.items,
   };
 
-  const problems = counts ? activeProblems({ counts, members, ...sources }) : [];
+  const problems = counts ? listActiveProblems({ counts, members, ...sources }) : [];
   const error = [incidents, channels, agents].find((request) => request.error)?.error;
   const isLoading = !live.value || requests.some((request) => !request.data && !request.error);
 
-  // Hide a regional failure or mismatch if the visible banners already cover all of its monitors.
-  const isRedundant = ({ kind, monitors }: RegionDifference): boolean => {
+  // A region's failure or response mismatch is hidden if the visible banners already cover every
+  // monitor that it affects.
+  const isCoveredByBanners = ({ kind, monitors }: RegionDifference): boolean => {
     const banners = problems
       .slice(0, MAX_BANNERS)
       .filter(({ isOutage }) => isOutage || monitors.length === 1);
@@ -64,7 +65,7 @@ export function StatusBanners({
   const regionalProblems = differences.data?.items.filter((item) => !isOutlier(item)) ?? [];
   const remainingDifferences = differences.data && {
     ...differences.data,
-    items: regionalProblems.filter((difference) => !isRedundant(difference)),
+    items: regionalProblems.filter((difference) => !isCoveredByBanners(difference)),
   };
   const hasNoProblems = problems.length === 0 && regionalProblems.length === 0;
 
@@ -89,7 +90,11 @@ export function StatusBanners({
       {hasNoProblems &&
         (counts && !isLoading ? (
           <OverallStatusBanner
-            {...overallStatus(counts, regions, fleetStatus.isComplete && requests.every(hasLoaded))}
+            {...getOverallStatus(
+              counts,
+              regions,
+              fleetStatus.isComplete && requests.every(hasLoaded),
+            )}
           />
         ) : (
           <p class="banner waits" />
@@ -103,8 +108,8 @@ export function StatusBanners({
   );
 }
 
-function OverallStatusBanner({ state, text }: ReturnType<typeof overallStatus>): JSX.Element {
-  const Icon = ICONS[state];
+function OverallStatusBanner({ state, text }: ReturnType<typeof getOverallStatus>): JSX.Element {
+  const Icon = OVERALL_STATUS_ICONS[state];
   return (
     <p class={`banner ${state}`}>
       <Icon aria-hidden="true" /> <b>{text}</b>

@@ -3,7 +3,7 @@ import type { BoardCounts, BoardItem, PageRegionDifference } from "../api/types"
 import { stateOf } from "../parts/arrange";
 import type { State } from "../words";
 
-/** `teams` is comma-separated, or empty for all monitors. */
+/** `teams` is a comma-separated list of team names. An empty string keeps all monitors. */
 export function filterBoardByTeams<
   T extends { items: Map<string, BoardItem>; counts: BoardCounts },
 >(board: T, teams: string): T {
@@ -14,14 +14,14 @@ export function filterBoardByTeams<
     [...board.items].filter(([, { labels }]) => names.includes(labels.team ?? "")),
   );
   const byState = Map.groupBy(items.values(), stateOf);
-  const count = (state: State): number => byState.get(state)?.length ?? 0;
+  const countInState = (state: State): number => byState.get(state)?.length ?? 0;
   const counts = {
-    down: count("down"),
-    degraded: count("degraded"),
-    unknown: count("unknown"),
-    up: count("up") + count("failing"),
-    failing_unconfirmed: count("failing"),
-    disabled: count("paused"),
+    down: countInState("down"),
+    degraded: countInState("degraded"),
+    unknown: countInState("unknown"),
+    up: countInState("up") + countInState("failing"),
+    failing_unconfirmed: countInState("failing"),
+    disabled: countInState("paused"),
   };
 
   return { ...board, items, counts };
@@ -31,7 +31,7 @@ export function filterBoardByTeams<
  * Drops regional problems that affect none of `monitors`. Problems with a truncated monitor list
  * are kept, because they might be relevant.
  */
-export const filterDifferences = (
+export const filterDifferencesByMonitors = (
   page: PageRegionDifference,
   monitors: Map<string, BoardItem>,
 ): PageRegionDifference => ({

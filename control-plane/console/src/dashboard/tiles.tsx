@@ -9,9 +9,9 @@ import { countsByState } from "./counts";
 import type { RegionSummary } from "./region-summary";
 import "./tiles.css";
 
-/** Above this limit, the region tiles move to their own row. */
-const MAX_INLINE_TILES = 4;
-const MAX_LARGE_TILES = 12;
+/** With more regions than this, the region tiles move to their own row. */
+const MAX_INLINE_REGION_TILES = 4;
+const MAX_LARGE_REGION_TILES = 12;
 
 interface StatusCountsProps {
   counts: BoardCounts | undefined;
@@ -45,8 +45,8 @@ export const StatusCounts = ({ counts, selectedState }: StatusCountsProps): JSX.
 );
 
 function tileLayoutClass(regionCount: number): string {
-  if (regionCount > MAX_LARGE_TILES) return "many";
-  return regionCount > MAX_INLINE_TILES ? "several" : "few";
+  if (regionCount > MAX_LARGE_REGION_TILES) return "many";
+  return regionCount > MAX_INLINE_REGION_TILES ? "several" : "few";
 }
 
 export const RegionTiles = ({ regions }: { regions: RegionSummary[] }): JSX.Element => (

@@ -1,8 +1,8 @@
 // Decides when a monitor's cached uptime must be reloaded.
 
 const CACHE_TTL_MS = 120_000;
-/** Refresh sooner while a region is failing, because every check changes the numbers. */
-const FAILING_CACHE_TTL_MS = 15_000;
+/** Uptime is reloaded sooner while a region is failing, because every check changes it. */
+const CACHE_TTL_WHILE_FAILING_MS = 15_000;
 
 interface VerdictState {
   verdict: string;
@@ -26,4 +26,4 @@ export const needsRefresh = (
 ): boolean =>
   !lastRequest ||
   !hasSameVerdict(lastRequest, monitor) ||
-  now - lastRequest.at > (isFailing ? FAILING_CACHE_TTL_MS : CACHE_TTL_MS);
+  now - lastRequest.at > (isFailing ? CACHE_TTL_WHILE_FAILING_MS : CACHE_TTL_MS);

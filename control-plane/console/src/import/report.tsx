@@ -1,4 +1,5 @@
-// Shows the import report, grouped by cause, with fields for missing values and permissions.
+// Shows an import's warnings and skipped entries, grouped by cause. Also provides the fields for
+// entering missing values and allowing write requests.
 import type { JSX } from "preact";
 import type { ImportCause, ImportEffect } from "../api/types";
 import type { ImportDraft } from "./request";
@@ -7,7 +8,7 @@ import { Card } from "../parts/page";
 
 const MAX_ENTRIES_SHOWN = 3;
 
-const SECTIONS: { effect: ImportEffect; title: string }[] = [
+const REPORT_SECTIONS: { effect: ImportEffect; title: string }[] = [
   { effect: "allowed_write", title: "Writes sent on every check" },
   { effect: "paused", title: "Paused, not fully converted" },
   { effect: "warning", title: "Warnings" },
@@ -71,7 +72,7 @@ function ReportSection({ title, items }: ReportSectionProps): JSX.Element | null
 
 export const ImportReport = ({ report }: { report: ImportCause[] }): JSX.Element => (
   <>
-    {SECTIONS.map(({ effect, title }) => (
+    {REPORT_SECTIONS.map(({ effect, title }) => (
       <ReportSection
         key={effect}
         title={title}
@@ -81,13 +82,17 @@ export const ImportReport = ({ report }: { report: ImportCause[] }): JSX.Element
   </>
 );
 
-interface PromptProps {
+interface ReportFieldsProps {
   report: ImportCause[];
   draft: ImportDraft;
   change: (changes: Partial<ImportDraft>) => void;
 }
 
-export function MissingValues({ report, draft, change }: PromptProps): JSX.Element | null {
+export function MissingValueFields({
+  report,
+  draft,
+  change,
+}: ReportFieldsProps): JSX.Element | null {
   const missingValues = new Map(
     report
       .filter(({ effect }) => effect === "missing_value")
@@ -121,7 +126,11 @@ export function MissingValues({ report, draft, change }: PromptProps): JSX.Eleme
   );
 }
 
-export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Element | null {
+export function AllowedWriteFields({
+  report,
+  draft,
+  change,
+}: ReportFieldsProps): JSX.Element | null {
   const writeRequests = report.filter(
     ({ effect }) => effect === "blocked_write" || effect === "allowed_write",
   );
@@ -129,7 +138,7 @@ export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Eleme
 
   const names = new Set(writeRequests.map(({ cause }) => cause));
 
-  const label = (write: ImportCause): string => {
+  const describeWrite = (write: ImportCause): string => {
     const dependents = write.entries.filter((entry) => !names.has(entry));
     return dependents.length > 0
       ? `${describeCause(write)}, needed by ${abbreviateList(dependents)}`
@@ -153,7 +162,7 @@ export function AllowedWrites({ report, draft, change }: PromptProps): JSX.Eleme
       {writeRequests.map((write) => (
         <CheckboxField
           key={write.cause}
-          label={label(write)}
+          label={describeWrite(write)}
           value={draft.allowedWrites.includes(write.cause)}
           change={(isChecked) => toggle(write.cause, isChecked)}
         />

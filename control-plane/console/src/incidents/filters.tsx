@@ -29,10 +29,10 @@ const SUBJECT_OPTIONS = [
   ["secret", "Secrets"],
 ] as const;
 
-const filterValue = (name: string): string => query.value.get(name) ?? "";
+const getFilterValue = (name: string): string => query.value.get(name) ?? "";
 const setFilter = (name: string, value: string): void => narrow({ [name]: value, cursor: null });
 
-export const hasFilters = (): boolean => FILTER_NAMES.some(filterValue);
+export const hasFilters = (): boolean => FILTER_NAMES.some(getFilterValue);
 
 export const IncidentFilters = (): JSX.Element => (
   <div class="filter incident-filter">
@@ -41,20 +41,20 @@ export const IncidentFilters = (): JSX.Element => (
       type="search"
       aria-label="Search incidents"
       placeholder="Search incidents"
-      value={filterValue("text")}
+      value={getFilterValue("text")}
       onInput={(event) => setFilter("text", event.currentTarget.value)}
     />
-    <LabelFilter value={filterValue("label")} />
+    <LabelFilter value={getFilterValue("label")} />
     <TeamFilter />
     <Tabs
       label="Status"
-      value={filterValue("state")}
+      value={getFilterValue("state")}
       options={STATE_OPTIONS}
       choose={(state) => setFilter("state", state)}
     />
     <select
       aria-label="Incident type"
-      value={filterValue("subject")}
+      value={getFilterValue("subject")}
       onChange={(event) => setFilter("subject", event.currentTarget.value)}
     >
       {SUBJECT_OPTIONS.map(([subject, label]) => (
@@ -69,7 +69,7 @@ export const IncidentFilters = (): JSX.Element => (
           {label}{" "}
           <input
             type="date"
-            value={filterValue(name)}
+            value={getFilterValue(name)}
             onInput={(event) => setFilter(name, event.currentTarget.value)}
           />
         </label>
@@ -77,8 +77,8 @@ export const IncidentFilters = (): JSX.Element => (
     </div>
     {hasFilters() && (
       <p class="shown">
-        {filterValue("group") && "Showing one incident group. "}
-        {filterValue("monitor") && "Showing one monitor. "}
+        {getFilterValue("group") && "Showing one incident group. "}
+        {getFilterValue("monitor") && "Showing one monitor. "}
         <a href={href("/incidents")}>Clear filters</a>
       </p>
     )}

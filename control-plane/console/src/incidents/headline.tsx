@@ -45,10 +45,7 @@ function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
   ) : null;
 }
 
-/**
- * A target is only a link if a browser can open it, which excludes placeholders and redacted
- * secrets.
- */
+/** Shows the target as a link if it is an HTTP URL without placeholders or redacted secrets. */
 function MonitorTarget({ target }: { target: string }): JSX.Element {
   const isLink = /^https?:\/\//i.test(target) && !/\{\{|__redacted__|\*\*\*/.test(target);
   return (
@@ -64,7 +61,7 @@ function MonitorTarget({ target }: { target: string }): JSX.Element {
   );
 }
 
-/** The monitor's target and runbook. A deleted monitor has neither. */
+/** Links to the monitor's target and runbook, unless the monitor has been deleted. */
 function MonitorLinks({ id }: { id: string }): JSX.Element {
   const monitor = useLoad("/monitors/{id}", { path: { id } }).data;
   const target = monitor?.target ?? live.value?.items.get(id)?.target;

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { live } from "../api/board";
 import { useLoad } from "../api/load";
 import { ProblemBanner } from "../dashboard/status-banners";
-import { incidentProblem } from "../dashboard/problems";
+import { incidentToProblem } from "../dashboard/problems";
 
 const REFRESH_SECONDS = 5;
 
@@ -18,7 +18,7 @@ export function MonitorIncidentBanner({ id }: { id: string }): JSX.Element | nul
       {incidents.map((incident) => (
         <ProblemBanner
           key={incident.id}
-          {...incidentProblem(incident, live.value?.items.get(id))}
+          {...incidentToProblem(incident, live.value?.items.get(id))}
           action="View incident"
         />
       ))}

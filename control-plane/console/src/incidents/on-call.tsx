@@ -1,4 +1,4 @@
-// Controls to acknowledge or silence an incident, and its next escalation.
+// Lets the user acknowledge or silence an incident, and shows its next escalation step.
 import { BellOff, BellRing, type LucideIcon, UserCheck } from "lucide-preact";
 import type { ComponentChildren, JSX } from "preact";
 import { answer, api, byId, now } from "../api/client";
@@ -18,7 +18,7 @@ import { plural, span, stamp } from "../time";
 import { abbreviateNames, subjectName } from "../words";
 import "./on-call.css";
 
-const SILENCE_HOURS = [1, 4, 12, 24];
+const SILENCE_DURATIONS_HOURS = [1, 4, 12, 24];
 
 interface IncidentActionProps {
   incident: Incident;
@@ -47,7 +47,7 @@ const ActionCard = ({ icon: Icon, title, isActive, children }: ActionCardProps):
   </section>
 );
 
-const groupScope = (): string =>
+const describeGroupScope = (): string =>
   isTeamEditor(me.value) ? "your teams' incidents in this group" : "the whole group";
 
 /** Lists the monitors and channels that acknowledging or silencing a group affects. */
@@ -75,14 +75,18 @@ async function confirmGroupAction(
 
   return (
     followUps.unacknowledged + followUps.acknowledged < 2 ||
-    confirmAction(`${action} ${groupScope()}? ${describeActionScope(followUps, Infinity)}`, {
-      confirmLabel: `${action} all`,
-    })
+    confirmAction(
+      `${action} ${describeGroupScope()}? ${describeActionScope(followUps, Infinity)}`,
+      {
+        confirmLabel: `${action} all`,
+      },
+    )
   );
 }
 
 /**
- * A group's primary incident keeps these controls until every incident in the group is resolved.
+ * Shows the acknowledge, silence and escalation cards. For a group's primary incident, they stay
+ * visible until every incident in the group is resolved.
  */
 export function OnCallPanel({
   incident,
@@ -107,7 +111,7 @@ export function OnCallPanel({
 
   return (
     <div class="on-call">
-      <Acknowledgement
+      <AcknowledgementCard
         {...actionProps}
         unacknowledgedCount={unacknowledged}
         acknowledgedCount={acknowledged}
@@ -132,7 +136,7 @@ export function OnCallPanel({
   );
 }
 
-function Acknowledgement({
+function AcknowledgementCard({
   incident,
   isGroup,
   scopeDescription,
@@ -212,10 +216,10 @@ function SilenceControls({ incident, isGroup, team, reload }: IncidentActionProp
         Not silenced
       </p>
       <p class="hint">
-        Mute notifications{isGroup && ` for ${groupScope()}`}. Checks keep running.
+        Mute notifications{isGroup && ` for ${describeGroupScope()}`}. Checks keep running.
       </p>
       <div class="buttons">
-        {SILENCE_HOURS.map((hours, index) => (
+        {SILENCE_DURATIONS_HOURS.map((hours, index) => (
           <Action
             key={hours}
             needs="editor"
@@ -242,16 +246,16 @@ function ActiveSuppression({
     "/silences/{id}",
     isSilence && isTeamEditor(me.value) ? { path: { id: suppression.id } } : null,
   ).data;
-  const mayEnd = silence ? mayEditSuppression(silence, incident) : hasRole("editor");
+  const mayEndSilence = silence ? mayEditSuppression(silence, incident) : hasRole("editor");
 
-  const confirmShared = ({ name }: Hold): Promise<boolean> =>
+  const confirmEndSharedSilence = ({ name }: Hold): Promise<boolean> =>
     confirmAction(
       `End the silence “${name}”? It also covers other monitors or incidents, and their notifications will resume too.`,
       { confirmLabel: "End silence" },
     );
 
   const endSilence = (): Promise<void> =>
-    unsilenceIncident(incident, confirmShared).finally(reload);
+    unsilenceIncident(incident, confirmEndSharedSilence).finally(reload);
 
   return (
     <>
@@ -263,7 +267,7 @@ function ActiveSuppression({
         <a href={href(`/maintenance#${suppression.id}`)}>{suppression.name}</a>
       </p>
       <div class="buttons">
-        {isSilence && mayEnd && <Action act={endSilence}>End silence</Action>}
+        {isSilence && mayEndSilence && <Action act={endSilence}>End silence</Action>}
       </div>
     </>
   );

@@ -23,7 +23,11 @@ export type IncidentQuery = Partial<
  * Returns the midnight that is `daysLater` days after the start of `date`, or undefined if the date
  * is invalid.
  */
-function midnight(date: string | undefined, daysLater: number, isUtc: boolean): string | undefined {
+function midnightTimestamp(
+  date: string | undefined,
+  daysLater: number,
+  isUtc: boolean,
+): string | undefined {
   if (!date || !/^[12]\d{3}-\d\d-\d\d$/.test(date)) return undefined;
 
   const start = new Date(`${date}T00:00${isUtc ? "Z" : ""}`);
@@ -42,7 +46,11 @@ export function incidentQuery(parameters: URLSearchParams, isUtc: boolean): Inci
   const { from, to, ...filters } = Object.fromEntries(
     FILTER_NAMES.map((name) => [name, parameters.get(name)?.trim() || undefined]),
   );
-  return { ...filters, since: midnight(from, 0, isUtc), until: midnight(to, 1, isUtc) };
+  return {
+    ...filters,
+    since: midnightTimestamp(from, 0, isUtc),
+    until: midnightTimestamp(to, 1, isUtc),
+  };
 }
 
 export const isRangeReversed = ({ since, until }: IncidentQuery): boolean =>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import type { Incident } from "../api/types";
-import { periodAround, rangeQuery } from "../charts/time-range";
+import { periodAround, toRangeQuery } from "../charts/time-range";
 import { href, regionHref } from "../routes";
 
 /** The length of the linked time range, as a multiple of the incident's duration. */
@@ -17,11 +17,11 @@ export function RegionLink({ incident, class: className }: RegionLinkProps): JSX
   const { subject, started_at, resolved_at } = incident;
   const from = Date.parse(started_at);
   const to = Date.parse(resolved_at ?? "");
-  const range = rangeQuery(
+  const range = toRangeQuery(
     resolved_at ? periodAround((from + to) / 2, (to - from) * ZOOM_OUT_FACTOR, now()) : "24h",
   );
 
-  // The subject's ID starts with the region's ID, which survives renames.
+  // A latency incident's subject ID starts with the region's ID, so the link survives a rename.
   const [region = ""] = subject.id.split("/");
   if (region === "all") {
     return (

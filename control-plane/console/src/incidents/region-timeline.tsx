@@ -16,20 +16,20 @@ const VIEW_OPTIONS = [
   ["whole", "Entire incident"],
 ] as const;
 
-const MILESTONES: Record<string, [string, LucideIcon]> = {
+const MILESTONE_LABELS_AND_ICONS: Record<string, [string, LucideIcon]> = {
   quorum: ["Quorum reached", TriangleAlert],
   notified: ["Notified", Bell],
   acknowledged: ["Acknowledged", UserCheck],
   resolved: ["Resolved", Check],
 };
 
-/** Limits the pins so that reminders don't clutter the chart. */
+/** Only the first notifications get a marker, so that reminders don't clutter the chart. */
 const MAX_NOTIFICATION_PINS = 3;
 const PIN_WIDTH_PX = 22;
-const MARGIN_MS = 30_000;
+const START_VIEW_PADDING_MS = 30_000;
 
-/** Returns a pin's CSS `left`, shifted if necessary to avoid overlaps and stay within the track. */
-function pinLeft(positions: number[], index: number): string {
+/** Returns a marker's CSS `left`, shifted so that markers don't overlap or overflow the chart. */
+function pinLeftOffset(positions: number[], index: number): string {
   const minOffsets = positions
     .slice(0, index + 1)
     .map((position, otherIndex) => `${position}% + ${(index - otherIndex) * PIN_WIDTH_PX}px`);
@@ -37,7 +37,7 @@ function pinLeft(positions: number[], index: number): string {
 }
 
 function MilestonePin({ kind, left }: { kind: string; left?: string }): JSX.Element {
-  const Icon = MILESTONES[kind]?.[1] ?? Bell;
+  const Icon = MILESTONE_LABELS_AND_ICONS[kind]?.[1] ?? Bell;
   return (
     <span class={`pin ${kind}`} style={{ left }}>
       <Icon aria-hidden="true" />
@@ -63,8 +63,8 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
     view === "whole"
       ? fullRange
       : [
-          Math.max(fullRange[0], startedAt - MARGIN_MS),
-          Math.min(fullRange[1], detectedAt + (detectedAt - startedAt) / 2 + MARGIN_MS),
+          Math.max(fullRange[0], startedAt - START_VIEW_PADDING_MS),
+          Math.min(fullRange[1], detectedAt + (detectedAt - startedAt) / 2 + START_VIEW_PADDING_MS),
         ];
 
   const toPercent = (timestamp: string): number =>
@@ -84,7 +84,7 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
       .filter((segment) => segment.state === "down")
       .map((segment) => segment.message || segment.reason),
   );
-  const hasOneError = new Set(errors).size === 1;
+  const allErrorsMatch = new Set(errors).size === 1;
 
   return (
     <Card
@@ -94,7 +94,7 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
     >
       <div class="pins">
         {visibleMilestones.map((milestone, index) => (
-          <MilestonePin key={index} kind={milestone.kind} left={pinLeft(positions, index)} />
+          <MilestonePin key={index} kind={milestone.kind} left={pinLeftOffset(positions, index)} />
         ))}
       </div>
       {lanes.regions.map(({ region, spans }) => {
@@ -107,7 +107,7 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
         const lastState = toState(segments.at(-1)?.state ?? "unknown");
         const errorText =
           lastFailure &&
-          (hasOneError && lastFailure.state === "down"
+          (allErrorsMatch && lastFailure.state === "down"
             ? ""
             : lastFailure.message || reasonLabel(lastFailure.reason));
 
@@ -145,7 +145,7 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
         {milestones.map((milestone, index) => (
           <li key={index}>
             <MilestonePin kind={milestone.kind} />{" "}
-            {MILESTONES[milestone.kind]?.[0] ?? milestone.kind}
+            {MILESTONE_LABELS_AND_ICONS[milestone.kind]?.[0] ?? milestone.kind}
             {notifications.indexOf(milestone) > 0 && " again"} after{" "}
             <b>{span(Date.parse(milestone.at) - startedAt)}</b>
           </li>

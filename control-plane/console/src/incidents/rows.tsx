@@ -7,12 +7,12 @@ import { useLoad } from "../api/load";
 import type { GroupReference, Incident } from "../api/types";
 import {
   causeKey,
-  causePath,
-  groupNotificationState,
+  primaryIncidentPath,
+  describeGroupNotificationState,
   groupTitle,
   incidentBadge,
   incidentState,
-  notificationState,
+  describeNotificationState,
   sharedCause,
 } from "./summary";
 import { Glyph } from "../parts/glyph";
@@ -49,7 +49,7 @@ export const IncidentRows = ({ incidents, isCollapsed }: IncidentRowsProps): JSX
   </ul>
 );
 
-interface RowProps {
+interface IncidentRowLayoutProps {
   incident: Incident;
   to: string;
   heading: ComponentChildren;
@@ -58,7 +58,14 @@ interface RowProps {
   children: ComponentChildren;
 }
 
-const Row = ({ incident, to, heading, description, notes, children }: RowProps): JSX.Element => (
+const IncidentRowLayout = ({
+  incident,
+  to,
+  heading,
+  description,
+  notes,
+  children,
+}: IncidentRowLayoutProps): JSX.Element => (
   <li class={incident.resolved_at ? undefined : `is-open ${incidentState(incident)}`}>
     <a href={href(to)}>
       <span class="mark">
@@ -91,15 +98,15 @@ function IncidentRow({ incident }: { incident: Incident }): JSX.Element {
   );
 
   return (
-    <Row
+    <IncidentRowLayout
       incident={incident}
       to={`/incidents/${id}`}
       heading={heading}
       description={summary}
-      notes={notificationState(incident, live.value?.items.get(subject.id)?.held_until)}
+      notes={describeNotificationState(incident, live.value?.items.get(subject.id)?.held_until)}
     >
       {subject.kind === "latency" && <RegionLink incident={incident} class="button small" />}
-    </Row>
+    </IncidentRowLayout>
   );
 }
 
@@ -108,12 +115,12 @@ function GroupRow({ incident, group }: { incident: Incident; group: GroupReferen
   const count = group.incident_count ?? 0;
 
   return (
-    <Row
+    <IncidentRowLayout
       incident={incident}
-      to={causePath(incident)}
+      to={primaryIncidentPath(incident)}
       heading={<b>{groupTitle(group)}</b>}
       description={abbreviateNames([incident.subject.name], count)}
-      notes={groupNotificationState(group)}
+      notes={describeGroupNotificationState(group)}
     >
       <details class="members" onToggle={(event) => setExpanded(event.currentTarget.open)}>
         <summary>
@@ -121,7 +128,7 @@ function GroupRow({ incident, group }: { incident: Incident; group: GroupReferen
         </summary>
         {isExpanded && <GroupMembers groupId={group.id} />}
       </details>
-    </Row>
+    </IncidentRowLayout>
   );
 }
 

@@ -3,13 +3,13 @@ import type { ExplainedDecision, GroupReference, Incident, JobReport } from "../
 import { formatError } from "../errors";
 import { STATE, type State } from "../words";
 
-/** Above this limit, the badge shows a count instead of the regions' names. */
+/** If more regions than this are failing, the badge shows their count instead of their names. */
 const MAX_REGION_NAMES = 2;
 
 /** The placeholder region that the API reports for heartbeat monitors. */
 const HEARTBEAT_REGION = "the job";
 
-const SUBJECT_BADGES: Record<string, string> = {
+const BADGE_TEXT_BY_SUBJECT_KIND: Record<string, string> = {
   secret: "Refresh failed",
   latency: "Slower than usual",
   objective: "High burn rate",
@@ -26,12 +26,15 @@ const CAUSE_LABELS: Record<string, string> = {
 
 const SUPPRESSED_NOTE = "Notifications suppressed";
 
-const RESOLUTION_BADGES: Record<string, string> = {
+const BADGE_TEXT_BY_RESOLUTION: Record<string, string> = {
   no_longer_watched: "No longer monitored",
   superseded: "Superseded",
 };
 
-/** An open incident is never shown as up, even if it is below quorum or flapping. */
+/**
+ * Returns the status to display. An open incident is at least `degraded`, even if its monitor is up
+ * because too few regions are failing or because it is flapping.
+ */
 export function incidentState({
   resolved_at,
   verdict,
@@ -64,14 +67,14 @@ export function describeWorstRegions(regions: { region: string; state: string }[
 }
 
 export function incidentBadge(incident: Incident): string {
-  if (incident.resolved_at) return RESOLUTION_BADGES[incident.end?.kind ?? ""] ?? "Resolved";
+  if (incident.resolved_at) return BADGE_TEXT_BY_RESOLUTION[incident.end?.kind ?? ""] ?? "Resolved";
   if (incident.flapping?.resolves_at) return "Flapping";
   if (incident.cause === "certificate_days" && incident.verdict !== "down") {
     return "Certificate expires soon";
   }
 
   return (
-    SUBJECT_BADGES[incident.subject.kind] ??
+    BADGE_TEXT_BY_SUBJECT_KIND[incident.subject.kind] ??
     describeWorstRegions(incident.regions) ??
     STATE[incidentState(incident)]
   );
@@ -85,7 +88,7 @@ export const sharedCause = ({ group }: Incident): GroupReference | undefined =>
 export const causeKey = (incident: Incident): string => incident.group?.id ?? incident.id;
 
 /** A group links to its primary incident, where it can be acknowledged and silenced as a whole. */
-export const causePath = (incident: Incident): string =>
+export const primaryIncidentPath = (incident: Incident): string =>
   `/incidents/${sharedCause(incident)?.lead ?? incident.id}`;
 
 export const failingRegions = ({ regions }: Pick<Incident, "regions">): string[] =>
@@ -109,7 +112,10 @@ function describeMissingAlert(incident: Incident): string {
 }
 
 /** Describes whether an incident has been alerted, acknowledged and suppressed. */
-export function notificationState(incident: Incident, suppressedUntil?: string | null): string[] {
+export function describeNotificationState(
+  incident: Incident,
+  suppressedUntil?: string | null,
+): string[] {
   const notes = [incident.notified ? "Alert sent" : describeMissingAlert(incident)];
   if (incident.acknowledged_by) {
     notes.push(`Acknowledged by ${acknowledgerName(incident)}`);
@@ -120,7 +126,7 @@ export function notificationState(incident: Incident, suppressedUntil?: string |
   return notes;
 }
 
-export function groupNotificationState(
+export function describeGroupNotificationState(
   { notified, unresolved_count: open = 0, acknowledged_count: acknowledged = 0 }: GroupReference,
   isSuppressed = false,
 ): string[] {
@@ -137,8 +143,8 @@ export function groupNotificationState(
 }
 
 /**
- * A group's summary describes an ongoing failure, so it no longer applies once the group is
- * resolved.
+ * Returns the group's summary while it is open. The summary describes an ongoing failure, so a
+ * resolved group gets a neutral title such as "3 related incidents".
  */
 export function groupTitle({ state, summary, cause, incident_count = 0 }: GroupReference): string {
   if (state !== "resolved") return summary;
@@ -176,8 +182,11 @@ function withoutClause(text: string, clause: string): string {
   return text === clause ? "" : text;
 }
 
-/** Formats a decision's reasons. Omits the vote count, which the timeline shows as icons. */
-export function decisionReasons({
+/**
+ * Formats the reasons for a timeline entry as sentences. Omits the number of failing regions, which
+ * the timeline shows as icons.
+ */
+export function formatDecisionReasons({
   reasons,
   vote,
 }: Pick<ExplainedDecision, "reasons" | "vote">): string[] {

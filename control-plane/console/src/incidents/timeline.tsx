@@ -1,7 +1,8 @@
-// An incident's timeline. The quorum is shown in the header, and repeated only when it changes.
+// Renders an incident's timeline. The quorum (how many regions must fail) is shown in the header,
+// and repeated only when it changes.
 import type { JSX } from "preact";
 import type { ExplainedDecision } from "../api/types";
-import { decisionReasons } from "./summary";
+import { formatDecisionReasons } from "./summary";
 import { Card } from "../parts/page";
 import { VoteGlyphs } from "../parts/votes";
 import { clock, date, fullWithSeconds, plural } from "../time";
@@ -26,27 +27,27 @@ const describeQuorum = (decision?: ExplainedDecision): string =>
     ? `Quorum: ${decision.vote.needed} of ${plural(decision.vote.seats, "region")}`
     : "";
 
-function decisionClass({ kind, vote }: ExplainedDecision): string {
+function decisionCssClass({ kind, vote }: ExplainedDecision): string {
   if (kind in USER_ACTION_LABELS) return "person";
   if (!vote) return "";
   return vote.verdict === "up" && vote.down + vote.degraded > 0 ? "degraded" : vote.verdict;
 }
 
 export function IncidentTimeline({ decisions }: { decisions: ExplainedDecision[] }): JSX.Element {
-  const votes = decisions.filter((decision) => decision.vote);
+  const decisionsWithVotes = decisions.filter((decision) => decision.vote);
   return (
-    <Card title="Timeline" aside={<small>{describeQuorum(votes[0])}</small>}>
+    <Card title="Timeline" aside={<small>{describeQuorum(decisionsWithVotes[0])}</small>}>
       <ol class="decisions">
         {decisions.map((decision, index) => {
           const previousDecision = decisions[index - 1];
-          const previousVote = votes[votes.indexOf(decision) - 1];
+          const previousVote = decisionsWithVotes[decisionsWithVotes.indexOf(decision) - 1];
           const quorumNotes =
             previousVote && describeQuorum(previousVote) !== describeQuorum(decision)
               ? [describeQuorum(decision)]
               : [];
 
           return (
-            <li key={decision.number} class={decisionClass(decision)}>
+            <li key={decision.number} class={decisionCssClass(decision)}>
               <time dateTime={decision.at} title={fullWithSeconds(decision.at)}>
                 {clock(decision.at)}
                 {previousDecision && date(previousDecision.at) !== date(decision.at) && (
@@ -59,7 +60,7 @@ export function IncidentTimeline({ decisions }: { decisions: ExplainedDecision[]
                   {decision.vote && decision.vote.seats > 1 && <VoteGlyphs vote={decision.vote} />}
                 </h3>
                 <p>{decision.summary}</p>
-                {[...quorumNotes, ...decisionReasons(decision)].map((reason) => (
+                {[...quorumNotes, ...formatDecisionReasons(decision)].map((reason) => (
                   <small key={reason}>{reason}</small>
                 ))}
               </div>

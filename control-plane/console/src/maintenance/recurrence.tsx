@@ -7,17 +7,17 @@ import type { Problems } from "../parts/form";
 import { LOCAL_ZONE, SelectField, TimeField } from "../parts/inputs";
 import { Picker } from "../parts/picker";
 
-const PERIODS = ["never", "every day", "every week", "every month"] as const;
+const RECURRENCE_PERIODS = ["never", "every day", "every week", "every month"] as const;
 const WEEK_ORDINALS = ["first", "second", "third", "fourth", "last"];
 
-const MONTH_DAYS = [
+const MONTH_DAY_OPTIONS = [
   ...WEEK_ORDINALS.flatMap((week) => dayValues.map((day) => `${week} ${day}`)),
   ...Array.from({ length: 30 }, (_, day) => `${day + 1}`),
   "last day",
 ];
 
 export interface RecurrenceDraft {
-  period: (typeof PERIODS)[number];
+  period: (typeof RECURRENCE_PERIODS)[number];
   weekdays: Day[];
   monthDays: string[];
   zone: string;
@@ -76,7 +76,7 @@ export function describeRecurrence({ on = [], monthly = [] }: Repeats): string {
   return text.replace(/\b\w(?=\w+day)/g, (letter) => letter.toUpperCase());
 }
 
-/** Converts input such as "15th", "31" or "1st Sunday" into a value from `MONTH_DAYS`. */
+/** Converts input such as "15th", "31" or "1st Sunday" into one of `MONTH_DAY_OPTIONS`. */
 function normaliseMonthDay(text: string): string {
   const normalised = text
     .toLowerCase()
@@ -102,7 +102,7 @@ export function RecurrenceFields({ value, change, problems }: RecurrenceFieldsPr
       <SelectField
         label="Repeats"
         name="period"
-        options={PERIODS}
+        options={RECURRENCE_PERIODS}
         value={value.period}
         change={(period) => change({ period })}
       />
@@ -122,7 +122,7 @@ export function RecurrenceFields({ value, change, problems }: RecurrenceFieldsPr
           name="repeats.monthly"
           problems={problems}
           hint="For example, first Sunday, last Friday, 15. If a month is too short for a date, its last day is used."
-          options={toOptions(MONTH_DAYS)}
+          options={toOptions(MONTH_DAY_OPTIONS)}
           normalise={normaliseMonthDay}
           value={value.monthDays}
           change={(monthDays) => change({ monthDays })}

@@ -1,6 +1,9 @@
 // Maps each console page to the relevant section of the manual.
 
-/** The first match wins. `*` matches one path segment, and extra query parameters are ignored. */
+/**
+ * Pairs of a console URL pattern and its manual section. The first match wins, `*` matches one path
+ * segment, and extra query parameters are ignored.
+ */
 export const HELP_LINKS: readonly (readonly [page: string, manual: string])[] = [
   ["/", "guides/console#see-what-is-wrong"],
   ["/start", "guides/quick-start"],

@@ -1,13 +1,13 @@
 // The manual's pages, keyed by path. Each page's HTML is loaded on demand.
 import { BASE_PATH } from "../base";
 import { manualPath } from "./path";
-import type { Outline } from "./render";
+import type { PageOutline } from "./render";
 
-export interface ManualPage extends Outline {
+export interface ManualPage extends PageOutline {
   html: () => Promise<string>;
 }
 
-const OUTLINES = import.meta.glob<Outline>("./**/*.md", {
+const OUTLINES = import.meta.glob<PageOutline>("./**/*.md", {
   base: "../../../../docs",
   query: "?outline",
   import: "default",
@@ -24,5 +24,8 @@ export const MANUAL_PAGES = new Map<string, ManualPage>();
 for (const [file, loadHtml] of Object.entries(HTML_LOADERS)) {
   const html = async (): Promise<string> =>
     (await loadHtml()).replaceAll('href="/', `href="${BASE_PATH}/`);
-  MANUAL_PAGES.set(manualPath(file.slice("./".length)), { ...(OUTLINES[file] as Outline), html });
+  MANUAL_PAGES.set(manualPath(file.slice("./".length)), {
+    ...(OUTLINES[file] as PageOutline),
+    html,
+  });
 }

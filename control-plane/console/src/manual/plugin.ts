@@ -7,7 +7,7 @@ const DOCS_MODULE_PATTERN = /^.*\/docs\/(.+\.md)(\?outline)?$/;
 const LOCAL_IMAGE_PATTERN = /(?<=<img src=")([^":]+)(?=")/;
 
 /** Generates a module that imports the page's images, so that Vite bundles them as assets. */
-function pageModule(html: string): string {
+function generatePageModule(html: string): string {
   // Splitting on a capture group puts the image paths at the odd indexes.
   const parts = html.split(LOCAL_IMAGE_PATTERN);
   const imports = parts.flatMap((part, index) =>
@@ -28,7 +28,7 @@ export const manualPlugin = (): Plugin => ({
     const { outline, html } = renderPage(file, text);
 
     return {
-      code: isOutline ? `export default ${JSON.stringify(outline)};` : pageModule(html),
+      code: isOutline ? `export default ${JSON.stringify(outline)};` : generatePageModule(html),
       map: null,
       moduleType: "js",
     };

@@ -9,17 +9,17 @@ export interface Heading {
   anchor: string;
 }
 
-export interface Outline {
+export interface PageOutline {
   title: string;
   headings: Heading[];
   /** The words that the page repeats, most frequent first. */
   topics: string;
-  /** Whether the page only links to its content's new location. */
+  /** Whether the page has moved, and only contains a link to its new location. */
   isRedirectStub: boolean;
 }
 
 export interface RenderedPage {
-  outline: Outline;
+  outline: PageOutline;
   /** The page body, without its title. Internal links start with `/ui/`. */
   html: string;
 }
@@ -54,7 +54,7 @@ rules.source_open = () => "";
 rules.source_close = (tokens, index) =>
   ` (in the source: <code>${escapeHtml(tokens[index]?.content ?? "")}</code>)`;
 
-const plainText = (inline: Token | undefined): string =>
+const toPlainText = (inline: Token | undefined): string =>
   (inline?.children ?? [])
     .filter(({ type }) => type === "text" || type === "code_inline")
     .map(({ content }) => content)
@@ -62,7 +62,7 @@ const plainText = (inline: Token | undefined): string =>
 
 function extractTopics(tokens: Token[]): string {
   const counts = new Map<string, number>();
-  for (const word of tokens.map(plainText).join(" ").toLowerCase().match(TOPIC_PATTERN) ?? []) {
+  for (const word of tokens.map(toPlainText).join(" ").toLowerCase().match(TOPIC_PATTERN) ?? []) {
     counts.set(word, (counts.get(word) ?? 0) + 1);
   }
 
@@ -114,7 +114,7 @@ export function renderPage(file: string, text: string): RenderedPage {
     if (style) token.attrs = [["class", String(style).replace("text-align:", "aligned-")]];
     if (token.type !== "heading_open") continue;
 
-    const headingText = plainText(tokens[index + 1]);
+    const headingText = toPlainText(tokens[index + 1]);
     const heading = {
       level: Number(token.tag.slice(1)),
       text: headingText,

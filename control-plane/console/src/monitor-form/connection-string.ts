@@ -13,7 +13,7 @@ const KIND_BY_SCHEME = new Map<string, Kind>([
 ]);
 
 const TLS_PARAM_PATTERN = /^(ssl[-_]?mode|(use)?ssl|tls)$/i;
-const DISABLED_PATTERN = /^(disabled?|false|0)$/i;
+const TLS_DISABLED_PATTERN = /^(disabled?|false|0)$/i;
 
 function parseConnectionString(
   text: string,
@@ -72,7 +72,7 @@ export function applyConnectionString(spec: MonitorDraft): {
   const requestsTls =
     url.protocol === "rediss:" ||
     (tlsParams.length > 0
-      ? tlsParams.some((value) => !DISABLED_PATTERN.test(value))
+      ? tlsParams.some((value) => !TLS_DISABLED_PATTERN.test(value))
       : kind !== "redis");
   const isSecure = requestsTls || (spec.login?.security ?? "none") !== "none";
   const login = {

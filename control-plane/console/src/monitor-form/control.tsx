@@ -24,7 +24,7 @@ interface ControlGroupProps {
   children?: ComponentChildren;
 }
 
-/** Like `Field`, for controls that have labels of their own. */
+/** Adds a heading and a hint or error, like `Field`, to inputs that have their own `<label>`. */
 export function ControlGroup({
   label,
   error,

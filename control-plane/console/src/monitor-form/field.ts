@@ -80,8 +80,10 @@ export const toChoices = (
   labels: Record<string, string> = {},
 ): Choice[] => values.map((value) => [value, labels[value] ?? value]);
 
-export const forKinds = (kinds: readonly Kind[], fields: FieldDefinition[]): FieldDefinition[] =>
-  fields.map((field) => ({ kinds, ...field }));
+export const restrictToKinds = (
+  kinds: readonly Kind[],
+  fields: FieldDefinition[],
+): FieldDefinition[] => fields.map((field) => ({ kinds, ...field }));
 
 export const isJsonEqual = (a: unknown, b: unknown): boolean =>
   JSON.stringify(a ?? null) === JSON.stringify(b ?? null);

@@ -39,20 +39,20 @@ const toMonitorName = (text: string): string =>
     .slice(0, MAX_NAME_LENGTH)
     .replace(/-$/, "");
 
-const IP_OR_LOCALHOST = /^([\d.]+|\[.*\]|localhost)$/;
-const API_PREFIX = /^(api|v\d+)?$/;
-const HEALTH_ENDPOINT = /^(health(z|-?check)?|(live|ready)z?|status|ping|up)$/;
-const PLAIN_WORDS = /^[a-z]{2,14}([-_][a-z]{2,14})?$/;
+const IP_OR_LOCALHOST_PATTERN = /^([\d.]+|\[.*\]|localhost)$/;
+const API_PREFIX_PATTERN = /^(api|v\d+)?$/;
+const HEALTH_ENDPOINT_PATTERN = /^(health(z|-?check)?|(live|ready)z?|status|ping|up)$/;
+const PLAIN_WORD_SEGMENT_PATTERN = /^[a-z]{2,14}([-_][a-z]{2,14})?$/;
 /** Matches `user:password@`, even if the password contains `/` or `#`, but not `host:port`. */
-const URL_CREDENTIALS = /^[^:/?#@[]*:(?!\d*[/?#])[^@]*@/;
-const URL_KINDS: Kind[] = ["http", "flow", "websocket"];
+const URL_CREDENTIALS_PATTERN = /^[^:/?#@[]*:(?!\d*[/?#])[^@]*@/;
+const KINDS_WITH_URL_TARGET: Kind[] = ["http", "flow", "websocket"];
 
 /** Splits a URL or `host:port`. Credentials and the query string are dropped. */
 export function splitTarget(target: string): { host: string; port: string; segments: string[] } {
   const [authority = "", ...segments] = target
     .trim()
     .replace(/^\w+:\/\//, "")
-    .replace(URL_CREDENTIALS, "")
+    .replace(URL_CREDENTIALS_PATTERN, "")
     .replace(/[?#].*/, "")
     .split("/");
 
@@ -66,18 +66,21 @@ export function splitTarget(target: string): { host: string; port: string; segme
  */
 export function describeUrl(url: string): string {
   const { host, port, segments } = splitTarget(url);
-  const segment = segments.find((candidate) => !API_PREFIX.test(candidate)) ?? "";
-  const resource = PLAIN_WORDS.test(segment) ? segment : "";
-  const hasHostname = !IP_OR_LOCALHOST.test(host);
-  if (!hasHostname && resource && !HEALTH_ENDPOINT.test(resource)) return resource;
+  const segment = segments.find((candidate) => !API_PREFIX_PATTERN.test(candidate)) ?? "";
+  const resource = PLAIN_WORD_SEGMENT_PATTERN.test(segment) ? segment : "";
+  const hasHostname = !IP_OR_LOCALHOST_PATTERN.test(host);
+  if (!hasHostname && resource && !HEALTH_ENDPOINT_PATTERN.test(resource)) return resource;
 
   const server = hasHostname || !port ? host : `${host}:${port}`;
   return resource ? `${server}/${resource}` : server;
 }
 
-/** Includes the check type, so that several monitors of one host get distinct names. */
+/**
+ * Returns a label such as `example.com ping`. Labels for targets other than URLs include the check
+ * type, so that several monitors of one host get distinct names.
+ */
 function describeTarget(kind: Kind, target: string): string {
-  if (kind === "heartbeat" || URL_KINDS.includes(kind)) return describeUrl(target);
+  if (kind === "heartbeat" || KINDS_WITH_URL_TARGET.includes(kind)) return describeUrl(target);
 
   const { host, port } = splitTarget(target);
   if (!host) return "";
@@ -88,7 +91,7 @@ function describeTarget(kind: Kind, target: string): string {
 export const suggestedName = ({ title, kind = "http", target = "" }: MonitorDraft): string =>
   toMonitorName(title ?? "") || toMonitorName(describeTarget(kind, target));
 
-/** Adds -2, -3 and so on until the name is free. */
+/** Appends -2, -3 and so on until the name is not in `existingNames`. */
 export function uniqueName(baseName: string, existingNames: ReadonlySet<string>): string {
   let name = baseName;
   for (let suffix = 2; existingNames.has(name); suffix += 1) {

@@ -10,7 +10,7 @@ import type { ControlProps } from "./control";
 import { type MonitorDraft, toChoices } from "./field";
 
 /** Expands the `*` wildcard to all public regions. */
-function useRegions({ regions }: MonitorDraft): {
+function useRegionSelection({ regions }: MonitorDraft): {
   available: string[];
   publicRegions: string[];
   selected: string[];
@@ -31,7 +31,7 @@ function useRegions({ regions }: MonitorDraft): {
 }
 
 export function RegionsControl(props: ControlProps): JSX.Element | null {
-  const { available, publicRegions, selected } = useRegions(props.values);
+  const { available, publicRegions, selected } = useRegionSelection(props.values);
   if (!live.value) return null;
   if (available.length === 0) {
     return (
@@ -57,7 +57,7 @@ export function RegionsControl(props: ControlProps): JSX.Element | null {
 }
 
 export function QuorumNote({ spec }: { spec: MonitorDraft }): JSX.Element | null {
-  const regionCount = useRegions(spec).selected.length;
+  const regionCount = useRegionSelection(spec).selected.length;
   const quorum = spec.policy?.quorum ?? "majority";
   const quorumSize =
     typeof quorum === "object"

@@ -5,16 +5,16 @@ import type { Check, PreviewAnswer } from "../api/types";
 import { type MonitorDraft, isJsonEqual, valueAt } from "./field";
 import {
   type ResponseValue,
-  bodyValues,
-  detailValues,
-  headerValues,
-  stepOrMonitor,
+  extractBodyValues,
+  extractDetailValues,
+  extractHeaderValues,
+  getStepOrMonitor,
   uniqueVariableName,
-  textValues,
+  extractSelectedTextValues,
   withStepOrMonitorValue,
 } from "./response-values";
 
-const MAX_VALUES = 50;
+const MAX_VALUES_SHOWN = 50;
 
 interface MonitorDraftProps {
   spec: MonitorDraft;
@@ -26,7 +26,7 @@ export function ResponsePreview({
   ...draftProps
 }: MonitorDraftProps & { check: Check }): JSX.Element | null {
   const [firstResult] = items;
-  const details = draftProps.spec.kind === "flow" ? [] : detailValues(firstResult?.details);
+  const details = draftProps.spec.kind === "flow" ? [] : extractDetailValues(firstResult?.details);
   if (!preview && details.length === 0) return null;
 
   return (
@@ -51,12 +51,12 @@ function HttpResponse({
   ...draftProps
 }: MonitorDraftProps & { response: PreviewAnswer }): JSX.Element | null {
   const { spec, change } = draftProps;
-  const stepSpec = stepOrMonitor(spec, step);
+  const stepSpec = getStepOrMonitor(spec, step);
   if (!stepSpec) return null;
 
   const statusPath = step ? "status" : "expect.status";
   const isExpected = isJsonEqual(valueAt(stepSpec, statusPath), [String(status)]);
-  const values = bodyValues(body ?? "");
+  const values = extractBodyValues(body ?? "");
 
   return (
     <fieldset class="answer" aria-label={step ? `Response to ${step}` : "Response"}>
@@ -94,7 +94,7 @@ function HttpResponse({
       {body && truncated && <p class="hint">The response body was truncated.</p>}
       <details>
         <summary>Headers</summary>
-        <ValueList values={headerValues(headers)} step={step} {...draftProps} />
+        <ValueList values={extractHeaderValues(headers)} step={step} {...draftProps} />
       </details>
     </fieldset>
   );
@@ -117,7 +117,7 @@ function TextBody({
         }
       />
       {selectedText.trim() ? (
-        <ValueList values={textValues(selectedText)} {...draftProps} />
+        <ValueList values={extractSelectedTextValues(selectedText)} {...draftProps} />
       ) : (
         <p class="hint">Select text to add an assertion.</p>
       )}
@@ -132,7 +132,7 @@ function ValueList({
   change,
 }: MonitorDraftProps & { values: ResponseValue[]; step?: string | null }): JSX.Element {
   const [filter, setFilter] = useState("");
-  const stepSpec = stepOrMonitor(spec, step);
+  const stepSpec = getStepOrMonitor(spec, step);
   const assertions = [stepSpec?.assert ?? []].flat();
   const variables = Object.entries(valueAt(stepSpec, "take") ?? {});
 
@@ -154,7 +154,7 @@ function ValueList({
 
   return (
     <>
-      {(filter || values.length > MAX_VALUES) && (
+      {(filter || values.length > MAX_VALUES_SHOWN) && (
         <input
           type="search"
           aria-label="Find a value"
@@ -164,7 +164,7 @@ function ValueList({
         />
       )}
       <ul class="values">
-        {matchingValues.slice(0, MAX_VALUES).map(({ label, text, expression, assertion }) => {
+        {matchingValues.slice(0, MAX_VALUES_SHOWN).map(({ label, text, expression, assertion }) => {
           const [name] = variables.find(([, source]) => source === expression) ?? [];
           return (
             <li key={label}>
@@ -209,9 +209,9 @@ function ValueList({
           );
         })}
       </ul>
-      {matchingValues.length > MAX_VALUES && (
+      {matchingValues.length > MAX_VALUES_SHOWN && (
         <p class="hint">
-          {matchingValues.length - MAX_VALUES} more not shown. Search to find a value.
+          {matchingValues.length - MAX_VALUES_SHOWN} more not shown. Search to find a value.
         </p>
       )}
     </>

@@ -9,7 +9,7 @@ export interface ResponseValue {
   text: string;
   /** The CEL expression that reads the value. Undefined if its path is redacted. */
   expression?: string;
-  /** Undefined if the value is redacted, truncated or too long. */
+  /** A CEL assertion for the value. Undefined if the value is redacted, truncated or too long. */
   assertion?: string;
 }
 
@@ -22,7 +22,7 @@ const CEL_RESERVED_WORDS =
   );
 
 /** Maps CEL expressions to paths in a check result's `details`. */
-const DETAIL_PATHS = {
+const DETAIL_PATH_BY_EXPRESSION = {
   "dns.rcode": "dns.rcode",
   "certificate.subject": "tls.subject",
   "certificate.issuer": "tls.issuer",
@@ -36,7 +36,7 @@ const DETAIL_PATHS = {
   "icmp.received": "icmp.received",
 };
 
-function responseValue(
+function createResponseValue(
   label: string,
   expression: string,
   text: string,
@@ -68,7 +68,7 @@ function flattenJson(json: unknown, path: string): ResponseValue[] {
   }
 
   return [
-    responseValue(
+    createResponseValue(
       path.replace(/^\./, "") || "body",
       `response.json()${path}`,
       typeof json === "bigint" ? String(json) : JSON.stringify(json),
@@ -80,8 +80,8 @@ function flattenJson(json: unknown, path: string): ResponseValue[] {
 const reviveBigInt = (_name: string, parsed: unknown, context?: { source?: string }): unknown =>
   /^-?\d+$/.test(context?.source ?? "") ? BigInt(context?.source ?? 0) : parsed;
 
-/** Null if the body is not JSON. */
-export function bodyValues(body: string): ResponseValue[] | null {
+/** Returns every leaf value of a JSON body, or null if the body is not JSON. */
+export function extractBodyValues(body: string): ResponseValue[] | null {
   try {
     return flattenJson(JSON.parse(body, reviveBigInt), "");
   } catch {
@@ -89,9 +89,9 @@ export function bodyValues(body: string): ResponseValue[] | null {
   }
 }
 
-export const headerValues = (headers: AnswerHeader[]): ResponseValue[] =>
+export const extractHeaderValues = (headers: AnswerHeader[]): ResponseValue[] =>
   [...Map.groupBy(headers, ({ name }) => name)].map(([name, occurrences]) =>
-    responseValue(
+    createResponseValue(
       name,
       `response.headers[${JSON.stringify(name)}]`,
       JSON.stringify(occurrences.map((header) => header.value).join(", ")),
@@ -99,20 +99,20 @@ export const headerValues = (headers: AnswerHeader[]): ResponseValue[] =>
   );
 
 /** Uses only the first selected line, because a textarea normalises line endings. */
-export function textValues(selectedText: string): ResponseValue[] {
+export function extractSelectedTextValues(selectedText: string): ResponseValue[] {
   const text = JSON.stringify(selectedText.trim().split("\n")[0]);
   return [
     {
-      ...responseValue("contains", "response.body", text, `response.body.contains(${text})`),
+      ...createResponseValue("contains", "response.body", text, `response.body.contains(${text})`),
       expression: undefined,
     },
   ];
 }
 
 /** Returns the values from a non-HTTP check, such as DNS answers or the TLS version. */
-export function detailValues(details: Details | null | undefined): ResponseValue[] {
+export function extractDetailValues(details: Details | null | undefined): ResponseValue[] {
   const answers = (details?.dns?.answers ?? []).map((data, index) =>
-    responseValue(
+    createResponseValue(
       `answer ${index + 1}`,
       "dns.answers",
       data,
@@ -120,20 +120,20 @@ export function detailValues(details: Details | null | undefined): ResponseValue
     ),
   );
 
-  const availableDetails = Object.entries(DETAIL_PATHS).filter(
+  const availableDetails = Object.entries(DETAIL_PATH_BY_EXPRESSION).filter(
     ([, path]) => valueAt(details, path) !== undefined,
   );
 
   return [
     ...answers,
     ...availableDetails.map(([name, path]) =>
-      responseValue(name, name, JSON.stringify(valueAt(details, path))),
+      createResponseValue(name, name, JSON.stringify(valueAt(details, path))),
     ),
   ];
 }
 
 /** Returns the named step, or the monitor if no step is specified. */
-export const stepOrMonitor = (
+export const getStepOrMonitor = (
   spec: MonitorDraft,
   step?: string | null,
 ): MonitorDraft | FlowStep | undefined =>

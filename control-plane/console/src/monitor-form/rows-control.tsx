@@ -118,7 +118,7 @@ export function RowsControl({
   );
 }
 
-/** Shift+Enter still inserts a line break. */
+/** Moves the focus to the next row on Enter. Shift+Enter still inserts a line break. */
 function focusNextRowOnEnter(event: KeyboardEvent): void {
   if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
 

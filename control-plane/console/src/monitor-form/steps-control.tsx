@@ -37,38 +37,38 @@ export function StepsControl({
   const steps: unknown[] = Array.isArray(value) ? value : [];
 
   // Stable keys preserve each step's focus, open sections and errors when steps are reordered.
-  const keyState = useRef({
+  const stepKeyState = useRef({
     keys: [] as number[],
     nextKey: 0,
     problems: {},
     keysAtValidation: [] as number[],
   }).current;
-  keyState.keys = steps.map((_, index) => keyState.keys[index] ?? keyState.nextKey++);
-  if (!isJsonEqual(keyState.problems, problems)) {
-    Object.assign(keyState, { problems, keysAtValidation: keyState.keys });
+  stepKeyState.keys = steps.map((_, index) => stepKeyState.keys[index] ?? stepKeyState.nextKey++);
+  if (!isJsonEqual(stepKeyState.problems, problems)) {
+    Object.assign(stepKeyState, { problems, keysAtValidation: stepKeyState.keys });
   }
   if (!stepConfig) return null;
 
   const { sections, maxSteps, createStep } = stepConfig;
 
   /** Removes the step if `to` is omitted. */
-  const moveStep = (from: number, to?: number): void => {
+  const moveOrRemoveStep = (from: number, to?: number): void => {
     const reorder = <T,>(list: T[]): T[] =>
       list
         .toSpliced(from, 1)
         .toSpliced(to ?? 0, 0, ...(to === undefined ? [] : list.slice(from, from + 1)));
 
-    keyState.keys = reorder(keyState.keys);
+    stepKeyState.keys = reorder(stepKeyState.keys);
     change(reorder(steps));
   };
 
   return (
     <>
-      {keyState.keys.map((key, index) => {
+      {stepKeyState.keys.map((key, index) => {
         const values = { step: steps[index] };
         const stepProblems = problemsForStep(
           problems,
-          `${path}[${keyState.keysAtValidation.indexOf(key)}]`,
+          `${path}[${stepKeyState.keysAtValidation.indexOf(key)}]`,
         );
 
         return (
@@ -82,7 +82,7 @@ export function StepsControl({
                 class="button square"
                 title="Move up"
                 disabled={index === 0}
-                onClick={() => moveStep(index, index - 1)}
+                onClick={() => moveOrRemoveStep(index, index - 1)}
               >
                 <ArrowUp aria-hidden="true" />
               </button>
@@ -91,7 +91,7 @@ export function StepsControl({
                 class="button square"
                 title="Move down"
                 disabled={index === steps.length - 1}
-                onClick={() => moveStep(index, index + 1)}
+                onClick={() => moveOrRemoveStep(index, index + 1)}
               >
                 <ArrowDown aria-hidden="true" />
               </button>
@@ -99,7 +99,7 @@ export function StepsControl({
                 type="button"
                 class="button square"
                 title="Remove step"
-                onClick={() => moveStep(index)}
+                onClick={() => moveOrRemoveStep(index)}
               >
                 <X aria-hidden="true" />
               </button>

@@ -1,7 +1,7 @@
 // Converts between field values and the text in their inputs.
 import type { FieldDefinition, ControlType } from "./field";
 
-const ESCAPES: Record<string, string> = { r: "\r", n: "\n", t: "\t", "\\": "\\" };
+const CHARACTER_BY_ESCAPE: Record<string, string> = { r: "\r", n: "\n", t: "\t", "\\": "\\" };
 
 /** Invalid JSON is kept as text, so that the API reports a validation error for the field. */
 function parseJsonOrText(text: string): unknown {
@@ -16,7 +16,10 @@ export function parseInput(text: string, control: ControlType = "trimmed"): unkn
   if (["text", "secret", "code"].includes(control)) return text || undefined;
   if (control === "escaped") {
     return (
-      text.replace(/\\([rnt\\])/g, (match, letter: string) => ESCAPES[letter] ?? match) || undefined
+      text.replace(
+        /\\([rnt\\])/g,
+        (match, letter: string) => CHARACTER_BY_ESCAPE[letter] ?? match,
+      ) || undefined
     );
   }
 

@@ -1,4 +1,4 @@
-// Everything that an agent reported about one check.
+// Shows the details that an agent reported about one check.
 import type { JSX } from "preact";
 import type { CheckResult } from "../api/types";
 import { bytes, full, fullWithSeconds, millis } from "../time";
@@ -9,7 +9,7 @@ import { TraceLink } from "./trace-link";
 export function CheckDetails({ check }: { check: CheckResult }): JSX.Element {
   const { tls, http, dns, icmp } = check.details ?? {};
 
-  // The message of a status failure already includes the status code.
+  // If the HTTP status was unexpected, the error message already includes the status code.
   const statusError = check.reason === "status" && check.message;
   const bodySize =
     check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `;

@@ -51,13 +51,13 @@ const REASON_LABELS: Record<string, readonly [string, string?]> = {
   unsupported_family: ["IP version not supported"],
 };
 
-const ACRONYMS = /\b(dns|tls|starttls|http|icmp|ttl|ntp|smtp|imap|ssh|udp)\b/g;
+const ACRONYM_PATTERN = /\b(dns|tls|starttls|http|icmp|ttl|ntp|smtp|imap|ssh|udp)\b/g;
 
 /** For example, `connect_refused` becomes "connection refused". */
 export const reasonLabel = (code: string | null | undefined): string =>
   code
     ? (REASON_LABELS[code]?.[0] ??
-      code.replaceAll("_", " ").replace(ACRONYMS, (acronym) => acronym.toUpperCase()))
+      code.replaceAll("_", " ").replace(ACRONYM_PATTERN, (acronym) => acronym.toUpperCase()))
     : "";
 
 export const shortReasonLabel = (code: string | null | undefined): string =>

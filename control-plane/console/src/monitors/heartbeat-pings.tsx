@@ -8,7 +8,10 @@ import { Glyph } from "../parts/glyph";
 import { Card } from "../parts/page";
 import { Time } from "../parts/time";
 
-const PING_STATES: Record<string, "up" | "down" | "unknown"> = { success: "up", failure: "down" };
+const STATE_BY_PING_KIND: Record<string, "up" | "down" | "unknown"> = {
+  success: "up",
+  failure: "down",
+};
 
 const PING_LABELS: Record<string, string> = {
   start: "Started",
@@ -31,7 +34,7 @@ export const PingList = ({ pings, expandedPing }: PingListProps): JSX.Element =>
     {pings.map((ping) => (
       <li class="channel" key={ping.at}>
         <Time at={ping.at} now={now()} exact />
-        <Glyph state={PING_STATES[ping.kind] ?? "unknown"} />
+        <Glyph state={STATE_BY_PING_KIND[ping.kind] ?? "unknown"} />
         <span class="grow">
           {PING_LABELS[ping.kind]}
           {ping.exit_code ? ` with exit code ${ping.exit_code}` : ""}

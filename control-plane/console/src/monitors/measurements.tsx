@@ -9,15 +9,15 @@ import { Axis } from "../parts/axis";
 import { Tabs } from "../parts/form";
 import { Card, Nothing } from "../parts/page";
 
-const RANGE_HOURS = { "1h": 1, "24h": 24, "7d": 168 } as const;
-type Range = keyof typeof RANGE_HOURS;
+const HOURS_BY_RANGE = { "1h": 1, "24h": 24, "7d": 168 } as const;
+type Range = keyof typeof HOURS_BY_RANGE;
 const HOUR_MS = 3_600_000;
-const MAX_POINTS = 240;
-/** The size of the SVG `viewBox`, which is stretched to fit the page. */
-const CHART_WIDTH = 1000;
-const CHART_HEIGHT = 36;
+const MAX_CHART_POINTS = 240;
+/** The chart's coordinate system, which is stretched to fit the page. */
+const VIEWBOX_WIDTH = 1000;
+const VIEWBOX_HEIGHT = 36;
 /** Vertical padding, so that lines at the minimum and maximum are not clipped. */
-const CHART_MARGIN = 3;
+const VIEWBOX_Y_PADDING = 3;
 
 const formatNumber = (value: number): string =>
   value.toLocaleString(undefined, { maximumSignificantDigits: 6 });
@@ -30,18 +30,18 @@ interface MeasurementsCardProps {
 
 export function MeasurementsCard({ id, names, interval }: MeasurementsCardProps): JSX.Element {
   const [range, setRange] = useState<Range>("1h");
-  const rangeMs = RANGE_HOURS[range] * HOUR_MS;
+  const rangeMs = HOURS_BY_RANGE[range] * HOUR_MS;
   const from = useMemo(() => Math.floor((now() - rangeMs) / 60_000) * 60_000, [rangeMs]);
   const pointCount = Math.max(
     1,
-    Math.min(MAX_POINTS, Math.floor(rangeMs / milliseconds(interval))),
+    Math.min(MAX_CHART_POINTS, Math.floor(rangeMs / milliseconds(interval))),
   );
   const { data, error } = useLoad(
     "/monitors/{id}/measurements",
     { path: { id }, query: { points: pointCount, from: String(from) } },
     30,
   );
-  const tabs = (Object.keys(RANGE_HOURS) as Range[]).map((preset) => [preset, preset] as const);
+  const tabs = (Object.keys(HOURS_BY_RANGE) as Range[]).map((preset) => [preset, preset] as const);
 
   return (
     <Card
@@ -90,16 +90,16 @@ function MeasurementChart({ name, regions }: MeasurementChartProps): JSX.Element
       .sort((a, b) => b.place - a.place)[0]?.value ?? null;
 
   const toY = (value: number): number =>
-    CHART_HEIGHT -
-    CHART_MARGIN -
+    VIEWBOX_HEIGHT -
+    VIEWBOX_Y_PADDING -
     (maxValue > minValue ? (value - minValue) / (maxValue - minValue) : 0.5) *
-      (CHART_HEIGHT - 2 * CHART_MARGIN);
+      (VIEWBOX_HEIGHT - 2 * VIEWBOX_Y_PADDING);
 
-  const linePath = ({ values }: MeasurementSeries): string =>
+  const buildLinePath = ({ values }: MeasurementSeries): string =>
     values
       .map((value, index) => {
         if (value === null) return "";
-        const stepWidth = CHART_WIDTH / values.length;
+        const stepWidth = VIEWBOX_WIDTH / values.length;
         const command = (values[index - 1] ?? null) === null ? "M" : "L";
         return `${command}${(index * stepWidth).toFixed(1)} ${toY(value).toFixed(1)}h${stepWidth.toFixed(1)}`;
       })
@@ -116,13 +116,13 @@ function MeasurementChart({ name, regions }: MeasurementChartProps): JSX.Element
       </div>
       <svg
         class="chart"
-        viewBox={`0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`}
+        viewBox={`0 0 ${VIEWBOX_WIDTH} ${VIEWBOX_HEIGHT}`}
         preserveAspectRatio="none"
         role="img"
         aria-label={`${name}: ${rangeText}`}
       >
         {regions.map((region) => (
-          <path key={region.region} class="measurement" d={linePath(region)}>
+          <path key={region.region} class="measurement" d={buildLinePath(region)}>
             <title>{region.region}</title>
           </path>
         ))}

@@ -18,7 +18,10 @@ const REFRESH_SECONDS = 3;
 /** How many checks to search for the earliest certificate expiry, which can differ by region. */
 const RECENT_CHECK_LIMIT = 50;
 
-/** Shows the monitor's status, with extra badges for failures below quorum and for silences. */
+/**
+ * Shows the monitor's status. Adds a badge if it is silenced, or if some regions are failing while
+ * the monitor is still up.
+ */
 export function MonitorBadges({ id, state }: { id: string; state: State }): JSX.Element {
   const item = live.value?.items.get(id);
   const regions =

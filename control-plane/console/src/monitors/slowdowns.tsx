@@ -8,7 +8,7 @@ import { span, stamp } from "../time";
 import { setTimeRange } from "../charts/range-picker";
 
 /** Additional slowdowns are hidden behind a "Show more" button. */
-const MAX_VISIBLE = 4;
+const MAX_VISIBLE_SLOWDOWNS = 4;
 /** The length of the zoomed time range, as a multiple of the slowdown's duration. */
 const ZOOM_OUT_FACTOR = 3;
 
@@ -49,23 +49,25 @@ export function SlowdownList({ regionStats }: SlowdownListProps): JSX.Element | 
 
   return (
     <ul class="slowdowns" aria-label="Slowdowns">
-      {entries.slice(0, isExpanded ? undefined : MAX_VISIBLE).map(({ region, slowdown }) => (
-        <li key={region + slowdown.started_at}>
-          <b>{region}</b>: {slowdown.summary}{" "}
-          <button
-            type="button"
-            class="link"
-            title="Zoom to this time"
-            onClick={() => zoomTo(slowdown)}
-          >
-            {formatSlowdownPeriod(slowdown)}
-          </button>
-        </li>
-      ))}
-      {!isExpanded && entries.length > MAX_VISIBLE && (
+      {entries
+        .slice(0, isExpanded ? undefined : MAX_VISIBLE_SLOWDOWNS)
+        .map(({ region, slowdown }) => (
+          <li key={region + slowdown.started_at}>
+            <b>{region}</b>: {slowdown.summary}{" "}
+            <button
+              type="button"
+              class="link"
+              title="Zoom to this time"
+              onClick={() => zoomTo(slowdown)}
+            >
+              {formatSlowdownPeriod(slowdown)}
+            </button>
+          </li>
+        ))}
+      {!isExpanded && entries.length > MAX_VISIBLE_SLOWDOWNS && (
         <li>
           <button type="button" class="link" onClick={() => setExpanded(true)}>
-            Show {entries.length - MAX_VISIBLE} more
+            Show {entries.length - MAX_VISIBLE_SLOWDOWNS} more
           </button>
         </li>
       )}

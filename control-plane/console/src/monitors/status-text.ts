@@ -5,10 +5,13 @@ import { plural, span } from "../time";
 import { reasonLabel } from "../words";
 
 const STATE_PREFIXES = { down: "Down in", degraded: "Degraded in", unknown: "No data from" };
-/** Above this limit, a count is shown instead of the regions' names. */
+/** A list of more regions than this is replaced with a count, such as "4 of 6 regions". */
 const MAX_REGION_NAMES = 3;
 
-/** Uses each region's own start time, because a failure below quorum doesn't change the verdict. */
+/**
+ * Returns text such as `, for 5m`. Uses the time that each region changed state, because the
+ * monitor's overall status doesn't change when only a few regions fail.
+ */
 function describeDuration(regions: RegionState[], now: number): string {
   const startTimes = regions.flatMap(({ since }) => (since ? Date.parse(since) : []));
   if (startTimes.length < regions.length) return "";

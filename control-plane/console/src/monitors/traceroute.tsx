@@ -17,8 +17,8 @@ const STATE_BY_OUTCOME: Record<string, State> = {
   no_answer: "down",
 };
 
-const pathState = (path: RegionPath): State => STATE_BY_OUTCOME[path.end] ?? "unknown";
-const failureRank = (path: RegionPath): number => Number(pathState(path) === "down");
+const tracerouteState = (path: RegionPath): State => STATE_BY_OUTCOME[path.end] ?? "unknown";
+const failureSortKey = (path: RegionPath): number => Number(tracerouteState(path) === "down");
 
 /** Only incidents caused by connection failures have traceroutes. */
 export function IncidentTraceroutes({ id }: { id: string }): JSX.Element | null {
@@ -54,11 +54,11 @@ const TracerouteList = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
   <>
     <div class="paths">
       {[...paths]
-        .sort((a, b) => failureRank(b) - failureRank(a))
+        .sort((a, b) => failureSortKey(b) - failureSortKey(a))
         .map((path) => (
           <div key={`${path.region} ${path.address} ${path.at}`} class="sunken">
             <p>
-              <Glyph state={pathState(path)} /> <b>{path.region}</b>{" "}
+              <Glyph state={tracerouteState(path)} /> <b>{path.region}</b>{" "}
               {path.address && <code>{path.address}</code>}
             </p>
             <p>{path.summary}.</p>

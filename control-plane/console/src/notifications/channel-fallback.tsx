@@ -1,4 +1,5 @@
-// A channel's fallback alert settings, and the status of the agents that send those alerts.
+// Configures fallback alerts, which agents send directly to a channel while the control plane is
+// down, and shows the status of those agents.
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
@@ -19,7 +20,7 @@ import { Time } from "../parts/time";
 
 const REFRESH_SECONDS = 5;
 
-const AGENT_STATES: Record<string, [State, string]> = {
+const AGENT_STATE_BADGES: Record<string, [State, string]> = {
   ready: ["up", "ready"],
   pending: ["unknown", "waiting for settings"],
   failing: ["down", "failing"],
@@ -34,14 +35,14 @@ export const FALLBACK_FIELDS = ["fallback.regions", "fallback.after"];
 const supportsFallback = (kind: ChannelKind): boolean =>
   kind !== "email" && kind !== "alertmanager";
 
-export const fallbackDraft = (channel?: Channel): FallbackDraft => ({
+export const toFallbackDraft = (channel?: Channel): FallbackDraft => ({
   regions: [],
   after: "",
   all_monitors: false,
   ...channel?.fallback,
 });
 
-export const fallbackRequest = (
+export const toFallbackRequest = (
   kind: ChannelKind,
   { regions, after, all_monitors }: FallbackDraft,
 ): FallbackSettings | null =>
@@ -109,7 +110,7 @@ export function FallbackFields({
 }
 
 function AgentRow({ agent }: { agent: FallbackAgent }): JSX.Element {
-  const [state, label] = AGENT_STATES[agent.state] ?? ["unknown", agent.state];
+  const [state, label] = AGENT_STATE_BADGES[agent.state] ?? ["unknown", agent.state];
   return (
     <p>
       <Badge state={state}>{`${agent.region}: ${label}`}</Badge>{" "}

@@ -12,8 +12,8 @@ import {
 import {
   FALLBACK_FIELDS,
   FallbackFields,
-  fallbackDraft,
-  fallbackRequest,
+  toFallbackDraft,
+  toFallbackRequest,
 } from "./channel-fallback";
 import { ChannelKindPicker } from "./channel-icon";
 import { ENTRIES, type Entry, byField, configOf, textsOf } from "../parts/channel-kinds";
@@ -75,7 +75,7 @@ type ChannelOptions = Required<
   Pick<Channel, "default" | "team" | "send_resolved" | "include_response">
 >;
 
-const channelOptions = (channel?: Channel): ChannelOptions => ({
+const getChannelOptions = (channel?: Channel): ChannelOptions => ({
   default: channel?.default ?? !defaultTeam(),
   team: channel?.team ?? defaultTeam() ?? "",
   send_resolved: channel?.send_resolved ?? true,
@@ -125,7 +125,7 @@ interface ChannelFormProps {
   channel?: Channel;
   /** Shows the simplified form for the setup guide, with a default name and no advanced options. */
   isOnboarding?: boolean;
-  /** Called with the channel if one was created, including a webhook's signing secret. */
+  /** Closes the form. Receives the channel if one was created, including any signing secret. */
   close: (created?: CreatedChannel) => void;
 }
 
@@ -141,10 +141,11 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
   const [configInputs, setConfigInputs] = useState(() => textsOf(channel?.config ?? {}));
   const [reminderInterval, setReminderInterval] = useState(channel?.remind_every ?? "");
   const [zone, setZone] = useState(channel?.time_zone ?? "");
-  const [options, changeOptions] = useDraft(() => channelOptions(channel));
-  const [fallback, changeFallback] = useDraft(() => fallbackDraft(channel));
+  const [options, changeOptions] = useDraft(() => getChannelOptions(channel));
+  const [fallback, changeFallback] = useDraft(() => toFallbackDraft(channel));
 
-  // Concurrent edits only conflict if they affect a field in this form.
+  // If someone else changes only fields that this form doesn't edit, adopt their revision so that
+  // saving doesn't report a conflict.
   const serialiseEditableFields = (version?: Channel): string =>
     JSON.stringify([
       version?.name,
@@ -152,7 +153,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
       version?.remind_every,
       version?.time_zone,
       version?.fallback,
-      channelOptions(version),
+      getChannelOptions(version),
     ]);
 
   if (
@@ -168,7 +169,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
       config: configOf(kind, configInputs),
       remind_every: reminderInterval.trim() || null,
       time_zone: zone.trim() || null,
-      fallback: fallbackRequest(kind, fallback),
+      fallback: toFallbackRequest(kind, fallback),
       ...options,
     };
     if (!originalChannel)
@@ -181,7 +182,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
     close();
   };
 
-  const entries = ENTRIES[kind];
+  const configFields = ENTRIES[kind];
   const addLabel = isOnboarding ? "Add and send a test" : "Add";
 
   return (
@@ -195,7 +196,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
         "remind_every",
         "time_zone",
         ...FALLBACK_FIELDS,
-        ...entries.map((entry) => `config.${entry.name}`),
+        ...configFields.map((entry) => `config.${entry.name}`),
       ]}
     >
       {(problems) => (
@@ -221,7 +222,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
               value={name}
               change={setName}
             />
-            {entries.map((entry) => (
+            {configFields.map((entry) => (
               <Field
                 key={`${kind} ${entry.name}`}
                 label={entry.label}
@@ -244,7 +245,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
           </div>
           {!isOnboarding && (
             <>
-              {entries.some((entry) => entry.isSecret) && (
+              {configFields.some((entry) => entry.isSecret) && (
                 <SecretHint fieldNames="Tokens, keys and webhook URLs" />
               )}
               <div class="columns">

@@ -27,7 +27,7 @@ import type { ChannelKind } from "../api/types";
 import { KINDS } from "../parts/channel-kinds";
 import "./channels.css";
 
-const ICONS: Record<string, IconDefinition | LucideIcon> = {
+const ICON_BY_CHANNEL_KIND: Record<string, IconDefinition | LucideIcon> = {
   email: Mail,
   slack: faSlack,
   slack_webhook: faSlack,
@@ -47,7 +47,7 @@ const ICONS: Record<string, IconDefinition | LucideIcon> = {
 } satisfies Record<ChannelKind, unknown>;
 
 export function ChannelIcon({ kind }: { kind: string }): JSX.Element {
-  const Icon = ICONS[kind] ?? Bell;
+  const Icon = ICON_BY_CHANNEL_KIND[kind] ?? Bell;
   if (!("iconName" in Icon)) {
     return (
       <span class="emblem">

@@ -20,12 +20,12 @@ function describeMatch({
   scope = [],
   subject = [],
 }: RouteMatch): string {
-  const listAlternatives = (prefix: string, values: string[]): string =>
+  const joinWithOr = (prefix: string, values: string[]): string =>
     values.length > 0 ? `${prefix} ${values.join(" or ")}` : "";
 
   const subjectText =
     subject.length > 0
-      ? listAlternatives(
+      ? joinWithOr(
           "Incident type:",
           subject.map((value) => SUBJECT_LABELS[value] ?? value),
         )
@@ -34,8 +34,8 @@ function describeMatch({
   return [
     subjectText,
     formatLabels(labels).join(", "),
-    listAlternatives("severity", severity),
-    listAlternatives(
+    joinWithOr("severity", severity),
+    joinWithOr(
       "failing in",
       scope.map((value) => SCOPE_LABELS[value]),
     ),

@@ -22,14 +22,14 @@ interface ChannelStepProps {
 export const ChannelStep = (props: ChannelStepProps): JSX.Element => (
   <SetupStep isDone={props.testResult?.accepted === true} title="Set up notifications">
     {hasRole("editor") ? (
-      <FirstChannel {...props} />
+      <FirstChannelSetup {...props} />
     ) : (
       <p>Ask an editor or admin to add a notification channel.</p>
     )}
   </SetupStep>
 );
 
-function FirstChannel({ testResult, setTestResult }: ChannelStepProps): JSX.Element {
+function FirstChannelSetup({ testResult, setTestResult }: ChannelStepProps): JSX.Element {
   const { data, error, reload } = useAll("/channels", REFRESH_SECONDS);
   const [createdChannel, setCreatedChannel] = useState<CreatedChannel>();
   const [isEditing, setEditing] = useState(false);

@@ -2,7 +2,7 @@
 import { type Signal, signal } from "@preact/signals";
 import { setupCodeFromUrl } from "./setup-code";
 
-function sessionSignal(key: string): Signal<string> {
+function createSessionStorageSignal(key: string): Signal<string> {
   const text = signal(sessionStorage.getItem(key) ?? "");
   text.subscribe((value) =>
     value ? sessionStorage.setItem(key, value) : sessionStorage.removeItem(key),
@@ -11,11 +11,12 @@ function sessionSignal(key: string): Signal<string> {
 }
 
 /** The code required to register the first user. Cleared once it is used or rejected. */
-export const setupCode = sessionSignal("hyperverge-setup-code");
+export const setupCode = createSessionStorageSignal("hyperverge-setup-code");
 /**
- * Non-empty after registering with a setup code, which makes the local agent enrol automatically.
+ * A flag that is non-empty after the user registers with a setup code. The agent on the same host
+ * then enrols automatically, so the setup guide waits for it.
  */
-export const expectsLocalAgent = sessionSignal("hyperverge-own-agent");
+export const expectsLocalAgent = createSessionStorageSignal("hyperverge-own-agent");
 
 /** Removes the code from the URL, so that it doesn't leak through bookmarks or shared links. */
 function consumeCodeFromUrl(): void {

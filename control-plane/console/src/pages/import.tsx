@@ -8,7 +8,7 @@ import { type ImportDraft, DEFAULT_IMPORT_OPTIONS, buildImportRequest } from "..
 import { Field, Form } from "../parts/form";
 import { ImportOptions } from "../import/options";
 import { ImportPreview } from "../import/preview";
-import { AllowedWrites, MissingValues } from "../import/report";
+import { AllowedWriteFields, MissingValueFields } from "../import/report";
 import { SelectField } from "../parts/inputs";
 import { Card, Nothing, Page } from "../parts/page";
 import { SecretInput } from "../secrets/secret-input";
@@ -93,8 +93,8 @@ function ImportForm(): JSX.Element {
                 </Field>
               </div>
               <ImportOptions draft={draft} change={change} problems={problems} />
-              <AllowedWrites report={report} draft={draft} change={change} />
-              <MissingValues report={report} draft={draft} change={change} />
+              <AllowedWriteFields report={report} draft={draft} change={change} />
+              <MissingValueFields report={report} draft={draft} change={change} />
               {variables.length > 0 && (
                 <p class="hint caution" role="status">
                   The files use these variables. Enter their values, then click Preview.

@@ -13,7 +13,7 @@ import { narrow, query } from "../routes";
 const REFRESH_SECONDS = 15;
 /** Poll faster while an SLO's error budget is still being calculated. */
 const PENDING_REFRESH_SECONDS = 2;
-const MAX_SHOWN = 100;
+const MAX_SLOS_SHOWN = 100;
 
 export function ObjectivesPage(): JSX.Element {
   const [refreshSeconds, setRefreshSeconds] = useState(REFRESH_SECONDS);
@@ -83,13 +83,13 @@ export function ObjectivesPage(): JSX.Element {
           </Nothing>
         )}
         <ul class={error ? "lines outdated" : "lines"}>
-          {objectives.slice(0, MAX_SHOWN).map((objective) => (
+          {objectives.slice(0, MAX_SLOS_SHOWN).map((objective) => (
             <ObjectiveRow key={objective.id} objective={objective} reload={reload} />
           ))}
         </ul>
-        {objectives.length > MAX_SHOWN && (
+        {objectives.length > MAX_SLOS_SHOWN && (
           <p class="hint">
-            {objectives.length - MAX_SHOWN} more not shown. Use the filter to find an SLO.
+            {objectives.length - MAX_SLOS_SHOWN} more not shown. Use the filter to find an SLO.
           </p>
         )}
       </Card>

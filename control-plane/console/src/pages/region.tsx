@@ -7,12 +7,12 @@ import { QUANTILES, type Quantile, gradeRegion, medianOfOtherRegions } from "../
 import { AgentTable } from "../regions/agent-table";
 import { RegionComparison, GradedMetric } from "../regions/comparison";
 import { DifferenceList, useDifferences } from "../regions/differences";
-import { GapLabel } from "../regions/gap-label";
+import { LatencyGapLabel } from "../regions/gap-label";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
 import { CurrentStatus } from "../regions/region-table";
 import { formatSlowdownPeriod } from "../monitors/slowdowns";
-import { type TimeRange, rangeQuery } from "../charts/time-range";
+import { type TimeRange, toRangeQuery } from "../charts/time-range";
 import { href, monitorHref } from "../routes";
 import { exactMillis, percent, plural } from "../time";
 
@@ -76,8 +76,8 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
   );
   const unknownCount = statuses.filter((regionStatus) => regionStatus.state === "unknown").length;
 
-  // Only show the region as healthy if it reports data, because a silent region has no differences
-  // either.
+  // A region that reports no data has no problems listed either, so only call it healthy if every
+  // monitor has data.
   const hasNoProblems =
     statuses.length > 0 &&
     unknownCount === 0 &&
@@ -138,7 +138,7 @@ const MonitorTable = ({ region, monitors, quantile, range }: MonitorTableProps):
                 <th scope="row">
                   <a
                     href={monitorHref(monitor_id, {
-                      ...rangeQuery(range),
+                      ...toRangeQuery(range),
                       focus: region,
                       quantile,
                     })}
@@ -168,7 +168,7 @@ const MonitorTable = ({ region, monitors, quantile, range }: MonitorTableProps):
                   <GradedMetric cell={gradeRegion(stats, regions, "change")} metric="change" />
                 </td>
                 <td class="rest" data-label="vs fastest region">
-                  {stats.gap ? <GapLabel gap={stats.gap} /> : "–"}
+                  {stats.gap ? <LatencyGapLabel gap={stats.gap} /> : "–"}
                 </td>
                 <td class="whole wraps">
                   {slowdown && (

@@ -1,4 +1,4 @@
-// Named secrets, which monitors and channels share.
+// The page that lists and manages the named secrets that monitors and channels share.
 import type { JSX } from "preact";
 import { isAdmin } from "../auth/permissions";
 import { useSecrets } from "../api/secrets";

@@ -27,9 +27,9 @@ export function Dialog({ title, close, wide, alert, children }: DialogProps): JS
   }, []);
 
   return (
-    // Stopping key events disables page shortcuts while the dialog is open. The `close` event fires
-    // asynchronously, so Esc is handled in `onCancel` instead. `onClose` ignores a late event from
-    // an unmounted dialog, which would close the next dialog.
+    // Key events don't propagate, so that page shortcuts are disabled while the dialog is open. Esc
+    // is handled in `onCancel`, because the `close` event fires asynchronously. If that event
+    // arrives after unmounting, `onClose` ignores it, or it would close the next dialog.
     <dialog
       ref={dialog}
       class={wide ? "dialog broad" : "dialog"}

@@ -38,7 +38,7 @@ const NAVIGATION_LINKS = [
 ] as const;
 
 /** The links shown on small screens. Other pages are available through search. */
-const MOBILE_PATHS: string[] = ["/", "/incidents", "/regions"];
+const MOBILE_NAVIGATION_PATHS: string[] = ["/", "/incidents", "/regions"];
 
 export function Navigation(): JSX.Element {
   const openIncidents = useContext(OpenIncidentsContext).data?.items;
@@ -67,7 +67,7 @@ export function Navigation(): JSX.Element {
       {NAVIGATION_LINKS.map(([name, to, Icon]) => (
         <a
           key={to}
-          class={MOBILE_PATHS.includes(to) ? "" : "wide"}
+          class={MOBILE_NAVIGATION_PATHS.includes(to) ? "" : "wide"}
           href={href(to)}
           aria-current={currentSection === to ? "page" : undefined}
         >

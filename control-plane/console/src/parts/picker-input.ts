@@ -32,12 +32,12 @@ export function filterOptions(options: readonly PickerOption[], text: string): P
       words.every((word) => `${option.value} ${option.note ?? ""}`.toLowerCase().includes(word)),
   );
 
-  const rank = ({ value }: PickerOption): number => {
+  const matchRank = ({ value }: PickerOption): number => {
     if (value.toLowerCase().startsWith(text.toLowerCase())) return 0;
     return words.every((word) => value.toLowerCase().includes(word)) ? 1 : 2;
   };
 
-  partialMatches.sort((a, b) => rank(a) - rank(b));
+  partialMatches.sort((a, b) => matchRank(a) - matchRank(b));
   return exactMatch ? [exactMatch, ...partialMatches] : partialMatches;
 }
 

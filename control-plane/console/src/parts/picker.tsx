@@ -131,7 +131,7 @@ export function Picker(props: PickerProps): JSX.Element {
   const handleInput = (newText: string): void =>
     commitValues(newText.split(",").slice(0, -1), newText.split(",").at(-1));
 
-  // Attached to the input's parent, so that the combobox handles each key first.
+  // This handler is attached to the input's parent, so that the combobox handles each key first.
   const handleKeyDown = (event: KeyboardEvent): void => {
     if (event.target !== input.current || event.defaultPrevented || event.isComposing) return;
     if (event.key === "Escape" || event.key === "ArrowDown") {

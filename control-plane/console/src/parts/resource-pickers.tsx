@@ -25,7 +25,7 @@ const allMonitors = computed(() =>
   [...(live.value?.items.values() ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1)),
 );
 
-const allLabels = computed(() =>
+const labelOptions = computed(() =>
   [
     ...Map.groupBy(
       allMonitors.value.flatMap(({ labels }) => formatLabels(labels)),
@@ -127,25 +127,25 @@ export function LabelPicker({
   assignsLabels,
   ...props
 }: FieldProps<Record<string, string>> & { assignsLabels?: boolean }): JSX.Element {
-  const completeLabel = assignsLabels ? withDefaultLabelValue : String;
+  const addDefaultValue = assignsLabels ? withDefaultLabelValue : String;
 
   // Look up existing labels before parsing, because a label's name may contain a colon.
   const toLabelPair = (text: string): [string, string] =>
     [value, ...allMonitors.value.map(({ labels }) => labels)]
       .flatMap((labels) => Object.entries(labels))
-      .find((pair) => pair.join(":") === text) ?? parseLabel(completeLabel(text));
+      .find((pair) => pair.join(":") === text) ?? parseLabel(addDefaultValue(text));
 
   return (
     <Picker
       {...props}
       allowCustom
       suggestNewFirst={assignsLabels}
-      options={allLabels.value}
+      options={labelOptions.value}
       normalise={(text) => text.replace(/\s*[:=]\s*/, ":")}
       validate={(text, selected) =>
         validateLabel(
-          completeLabel(text),
-          selected.filter((label) => label !== completeLabel(text)),
+          addDefaultValue(text),
+          selected.filter((label) => label !== addDefaultValue(text)),
         )
       }
       value={formatLabels(value)}
@@ -159,7 +159,7 @@ interface MatchingMonitorsProps {
   labels?: Record<string, string>;
   /** Matches monitors by name or by labels, instead of requiring both. */
   matchAny?: boolean;
-  /** Renders nothing unless the selection is empty. */
+  /** If true, only the warning that no monitors match is shown, and never the list of matches. */
   warningOnly?: boolean;
 }
 

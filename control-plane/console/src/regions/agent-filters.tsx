@@ -4,7 +4,7 @@ import type { Params } from "../api/load";
 import { SelectField } from "../parts/inputs";
 import { narrow, query } from "../routes";
 
-const OUTDATED = "outdated";
+const OUTDATED_VERSION_FILTER = "outdated";
 const STATUS_LABELS = {
   "": "All but revoked",
   online: "Online",
@@ -24,27 +24,32 @@ const SORT_LABELS = {
 
 export type AgentQuery = NonNullable<Params<"/agents">["query"]>;
 
-/** Converts the choices in the URL to API parameters. */
+/** Converts the filters and sort order in the URL into API query parameters. */
 export function selectedAgentQuery(): AgentQuery {
-  const selected = (name: string): string | undefined => query.value.get(name) || undefined;
-  const version = selected("version");
+  const getUrlParam = (name: string): string | undefined => query.value.get(name) || undefined;
+  const version = getUrlParam("version");
   return {
-    status: selected("status"),
-    region: selected("region"),
-    sort: selected("sort") ?? "region",
-    ...(version === OUTDATED ? { outdated: true } : { version }),
+    status: getUrlParam("status"),
+    region: getUrlParam("region"),
+    sort: getUrlParam("sort") ?? "region",
+    ...(version === OUTDATED_VERSION_FILTER ? { outdated: true } : { version }),
   };
 }
 
-interface UrlSelectProps {
+interface UrlParamSelectProps {
   label: string;
   parameter: string;
   labels: Record<string, string>;
-  /** Further options, which are displayed as is. */
+  /** Options in addition to the keys of `labels`. Each value is also its own label. */
   values?: string[];
 }
 
-function UrlSelect({ label, parameter, labels, values = [] }: UrlSelectProps): JSX.Element {
+function UrlParamSelect({
+  label,
+  parameter,
+  labels,
+  values = [],
+}: UrlParamSelectProps): JSX.Element {
   const value = query.value.get(parameter) ?? "";
   return (
     <SelectField
@@ -66,14 +71,14 @@ interface AgentFiltersProps {
 
 export const AgentFilters = ({ regions, versions }: AgentFiltersProps): JSX.Element => (
   <div class="inline">
-    <UrlSelect label="Status" parameter="status" labels={STATUS_LABELS} />
-    <UrlSelect label="Region" parameter="region" labels={{ "": "All" }} values={regions} />
-    <UrlSelect
+    <UrlParamSelect label="Status" parameter="status" labels={STATUS_LABELS} />
+    <UrlParamSelect label="Region" parameter="region" labels={{ "": "All" }} values={regions} />
+    <UrlParamSelect
       label="Version"
       parameter="version"
-      labels={{ "": "All", [OUTDATED]: "Outdated" }}
+      labels={{ "": "All", [OUTDATED_VERSION_FILTER]: "Outdated" }}
       values={versions}
     />
-    <UrlSelect label="Sort by" parameter="sort" labels={SORT_LABELS} />
+    <UrlParamSelect label="Sort by" parameter="sort" labels={SORT_LABELS} />
   </div>
 );

@@ -1,4 +1,4 @@
-// The agents of all regions, and the comparison of their versions.
+// Lists the agents in all regions, and compares their versions.
 import type { JSX } from "preact";
 import { useLoad } from "../api/load";
 import { Card } from "../parts/page";

@@ -14,7 +14,7 @@ const AGENT_ACTIONS = {
   revoke: (id: string) => api.POST("/agents/{id}/revoke", byId(id)),
 };
 
-function agentStatus(agent: Agent): [State, string] {
+function describeAgentStatus(agent: Agent): [State, string] {
   if (agent.state !== "enrolled") return ["down", `${agent.state}: ${agent.state_reason ?? ""}`];
   if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
 
@@ -35,7 +35,7 @@ function agentStatus(agent: Agent): [State, string] {
   return ["up", `online, last seen ${sinceHeartbeat} ago`];
 }
 
-function rotationReminder(agent: Agent, channels: FallbackChannel[]): string {
+function credentialRotationReminder(agent: Agent, channels: FallbackChannel[]): string {
   const names = channels
     .filter(({ agents }) =>
       agents.some(({ id, state }) => id === agent.id && state !== "unsupported"),
@@ -50,7 +50,7 @@ interface AgentRowProps {
   agent: Agent;
   fallbackChannels: FallbackChannel[];
   isSelected: boolean;
-  /** Omitted if the agent can't be selected. */
+  /** Selects or deselects the agent. Omitted if the agent can't be selected. */
   toggle?: () => void;
   reload: () => void;
 }
@@ -62,8 +62,8 @@ export function AgentRow({
   toggle,
   reload,
 }: AgentRowProps): JSX.Element {
-  const [state, statusText] = agentStatus(agent);
-  const actionHandler = (action: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
+  const [state, statusText] = describeAgentStatus(agent);
+  const createActionHandler = (action: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
     await AGENT_ACTIONS[action](agent.id);
     reload();
   };
@@ -104,7 +104,7 @@ export function AgentRow({
           <Action
             needs="admin"
             class="button small"
-            act={actionHandler(agent.draining ? "resume" : "drain")}
+            act={createActionHandler(agent.draining ? "resume" : "drain")}
           >
             {agent.draining ? "Resume" : "Drain"}
           </Action>
@@ -113,8 +113,8 @@ export function AgentRow({
           <Action
             needs="admin"
             class="button small"
-            sure={`Revoke ${agent.host_name}? The agent will be disconnected, and must be enrolled again to reconnect.${rotationReminder(agent, fallbackChannels)}`}
-            act={actionHandler("revoke")}
+            sure={`Revoke ${agent.host_name}? The agent will be disconnected, and must be enrolled again to reconnect.${credentialRotationReminder(agent, fallbackChannels)}`}
+            act={createActionHandler("revoke")}
           >
             Revoke
           </Action>

@@ -11,10 +11,10 @@ import { Nothing, Scrolls } from "../parts/page";
 import type { AgentQuery } from "./agent-filters";
 import { AgentRow } from "./agent-row";
 
-const MAX_ROWS = 200;
+const MAX_AGENT_ROWS = 200;
 const REFRESH_SECONDS = 5;
 
-const isReplaced = (agent: Agent): boolean =>
+const isRetiredEphemeralAgent = (agent: Agent): boolean =>
   Boolean(agent.ephemeral) && agent.status === "offline" && !agent.monitors;
 
 interface BulkActionsProps {
@@ -25,7 +25,7 @@ interface BulkActionsProps {
 }
 
 function BulkActions({ selectableIds, ids, select, reload }: BulkActionsProps): JSX.Element {
-  const finish = (): void => {
+  const clearSelectionAndReload = (): void => {
     select([]);
     reload();
   };
@@ -41,13 +41,13 @@ function BulkActions({ selectableIds, ids, select, reload }: BulkActionsProps): 
         <>
           <Action
             class="button small"
-            act={() => api.POST("/agents/drain", { body: { ids } }).then(finish)}
+            act={() => api.POST("/agents/drain", { body: { ids } }).then(clearSelectionAndReload)}
           >
             Drain {ids.length} selected
           </Action>
           <Action
             class="button small"
-            act={() => api.POST("/agents/resume", { body: { ids } }).then(finish)}
+            act={() => api.POST("/agents/resume", { body: { ids } }).then(clearSelectionAndReload)}
           >
             Resume {ids.length} selected
           </Action>
@@ -66,13 +66,14 @@ export function AgentTable({ query, emptyText }: AgentTableProps): JSX.Element {
   const state = query.status ? undefined : "enrolled,quarantined";
   const { data, error, reload } = useLoad(
     "/agents",
-    { query: { ...query, state, limit: MAX_ROWS } },
+    { query: { ...query, state, limit: MAX_AGENT_ROWS } },
     REFRESH_SECONDS,
   );
   const fallbackChannels = useLoad("/fallback", {}).data?.channels ?? [];
   const [checkedIds, select] = useState<string[]>([]);
 
-  const agents = data?.items.filter((agent) => query.status || !isReplaced(agent)) ?? [];
+  const agents =
+    data?.items.filter((agent) => query.status || !isRetiredEphemeralAgent(agent)) ?? [];
   if (agents.length === 0 && !data?.next_cursor) {
     return (
       <Nothing error={error} loaded={data !== undefined}>
@@ -124,7 +125,8 @@ export function AgentTable({ query, emptyText }: AgentTableProps): JSX.Element {
         </table>
         {data?.next_cursor && (
           <p class="hint">
-            Showing the first {MAX_ROWS}. Run <code>hyperverge agents list</code> for the full list.
+            Showing the first {MAX_AGENT_ROWS}. Run <code>hyperverge agents list</code> for the full
+            list.
           </p>
         )}
       </Scrolls>

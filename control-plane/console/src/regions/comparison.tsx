@@ -14,7 +14,7 @@ import { Nothing } from "../parts/page";
 import { RangePicker } from "../charts/range-picker";
 import { useDebouncedValue } from "../parts/use-debounced-value";
 
-/** Limits the dropdown only. Any label can still be specified in the URL. */
+/** The maximum number of labels in the dropdown. Other labels can still be set in the URL. */
 const MAX_LABEL_OPTIONS = 500;
 
 const METRIC_LABELS: Partial<Record<Metric, string>> = {
@@ -128,11 +128,11 @@ export function RegionComparison<M extends Metric>({
   );
 }
 
-const ARROW_COUNTS: Partial<Record<Grade, number>> = { notable: 1, severe: 2 };
+const ARROW_COUNT_BY_GRADE: Partial<Record<Grade, number>> = { notable: 1, severe: 2 };
 
-/** Arrows convey the grade without relying on colour. */
-const gradeArrows = (grade: Grade, metric: Metric): string =>
-  (metric === "availability" ? "↓" : "↑").repeat(ARROW_COUNTS[grade] ?? 0);
+/** Returns one or two arrows, so that the severity is clear without relying on colour. */
+const formatGradeArrows = (grade: Grade, metric: Metric): string =>
+  (metric === "availability" ? "↓" : "↑").repeat(ARROW_COUNT_BY_GRADE[grade] ?? 0);
 
 interface GradedMetricProps {
   cell: GradedValue;
@@ -141,7 +141,7 @@ interface GradedMetricProps {
 
 export const GradedMetric = ({ cell: { grade, text }, metric }: GradedMetricProps): JSX.Element => (
   <span class={`figure ${grade}`}>
-    {gradeArrows(grade, metric)} {text}
+    {formatGradeArrows(grade, metric)} {text}
   </span>
 );
 

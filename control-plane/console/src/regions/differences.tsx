@@ -16,7 +16,7 @@ const REFRESH_SECONDS = 5;
 const MAX_PAGE_SIZE = 200;
 /** The number of monitors listed for each difference in the compact view. */
 const MAX_MONITOR_NAMES = 5;
-const DEFAULT_MAX_VISIBLE = 6;
+const DEFAULT_MAX_DIFFERENCES_SHOWN = 6;
 
 export const useDifferences = (
   filters: { region?: string; monitor?: string; label?: string } = {},
@@ -28,7 +28,10 @@ const differenceKey = ({ region, kind, cause, what }: RegionDifference): string 
 
 interface SinceTimeProps {
   timestamp: string;
-  /** An outlier's time is only that of the oldest check in its baseline. */
+  /**
+   * Shows "since at least". This is used for regions that are consistently slow, where the
+   * timestamp is only that of the oldest check in the baseline.
+   */
   mayBeEarlier?: boolean;
 }
 
@@ -51,25 +54,25 @@ const RegionNameLink = ({
   </a>
 );
 
-const comparisonNote = ({ kind, monitor_count, elsewhere }: RegionDifference): string =>
+const describeOtherRegions = ({ kind, monitor_count, elsewhere }: RegionDifference): string =>
   (kind === "slow" || kind === "outlier") && monitor_count > 1
     ? `${elsewhere} Response times shown are for a typical monitor.`
     : elsewhere;
 
-const severity = ({ kind }: RegionDifference): "down" | "degraded" =>
+const differenceSeverity = ({ kind }: RegionDifference): "down" | "degraded" =>
   kind === "failing" ? "down" : "degraded";
 
 interface DifferenceListProps {
   loaded: Loaded<PageRegionDifference>;
   /** Additional differences are hidden behind a "Show more" button. */
   maxVisible?: number;
-  /** Lists what differs for each monitor. */
+  /** If true, every affected monitor is listed with its own problem description. */
   isDetailed?: boolean;
 }
 
 export function DifferenceList({
   loaded: { data, error },
-  maxVisible = DEFAULT_MAX_VISIBLE,
+  maxVisible = DEFAULT_MAX_DIFFERENCES_SHOWN,
   isDetailed,
 }: DifferenceListProps): JSX.Element | null {
   const [isExpanded, setExpanded] = useState(false);
@@ -89,19 +92,19 @@ export function DifferenceList({
       {data.items.slice(0, isExpanded ? undefined : maxVisible).map((difference) => (
         <li
           key={differenceKey(difference)}
-          class={isOutlier(difference) ? "outlier" : severity(difference)}
+          class={isOutlier(difference) ? "outlier" : differenceSeverity(difference)}
         >
           {isOutlier(difference) ? (
             <Gauge role="img" aria-label="Outlier" />
           ) : (
-            <Glyph state={severity(difference)} />
+            <Glyph state={differenceSeverity(difference)} />
           )}
           <div>
             <p>
               <RegionNameLink difference={difference} />: {difference.what}{" "}
               <SinceTime timestamp={difference.since} mayBeEarlier={isOutlier(difference)} />,
               affecting {plural(difference.monitor_count, "monitor")}.{" "}
-              <small>{comparisonNote(difference)}</small>
+              <small>{describeOtherRegions(difference)}</small>
             </p>
             <AffectedMonitors
               difference={difference}

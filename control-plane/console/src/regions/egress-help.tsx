@@ -2,16 +2,16 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { RegionState } from "../api/types";
-import { isIpOrCidr, safeDestination } from "./egress";
+import { isIpOrCidr, shellSafeDestination } from "./egress";
 import { CopyableCommand } from "../parts/copyable-command";
 import { TextField } from "../parts/inputs";
 
 type RegionResult = Pick<RegionState, "region" | "blocked_destination">;
 
-/** Shows instructions for each destination that the agents blocked. */
+/** Explains how to allow each private address that an agent refused to connect to. */
 export function BlockedTargetHelp({ results }: { results: RegionResult[] }): JSX.Element {
   const byDestination = Map.groupBy(results, (result) =>
-    safeDestination(result.blocked_destination),
+    shellSafeDestination(result.blocked_destination),
   );
   return (
     <>

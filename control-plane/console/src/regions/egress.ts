@@ -1,4 +1,5 @@
-// Validates blocked destinations before they are shown in shell commands.
+// Validates IP addresses and hostnames before the console inserts them into shell commands for the
+// user to copy, so that they can't inject shell syntax.
 
 const isIpv4 = (text: string): boolean =>
   /^((0|[1-9]\d{0,2})(\.(?!$)|$)){4}$/.test(text) &&
@@ -14,7 +15,7 @@ export function isIpOrCidr(text: string): boolean {
 }
 
 /** Returns the destination if it is an IP address, a network or a plain host name. */
-export function safeDestination(destination: string | null | undefined): string | undefined {
+export function shellSafeDestination(destination: string | null | undefined): string | undefined {
   return destination && (isIpOrCidr(destination) || /^\w[\w.-]*$/.test(destination))
     ? destination
     : undefined;

@@ -8,8 +8,8 @@ import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
 import { TextField } from "../parts/inputs";
 import { InstallInstructions } from "./install-instructions";
 
-const SINGLE_AGENT_LIMITS = { uses: "1", expires_in: "1h", ephemeral: false };
-const AUTOSCALING_LIMITS = { uses: "10000", expires_in: "365d", ephemeral: true };
+const SINGLE_AGENT_TOKEN_LIMITS = { uses: "1", expires_in: "1h", ephemeral: false };
+const AUTOSCALING_TOKEN_LIMITS = { uses: "10000", expires_in: "365d", ephemeral: true };
 
 interface EnrolmentFormProps {
   regions: string[];
@@ -19,7 +19,7 @@ interface EnrolmentFormProps {
 export function EnrolmentForm({ regions, reload }: EnrolmentFormProps): JSX.Element {
   const [region, setRegion] = useState("");
   const [isPrivate, setPrivate] = useState(false);
-  const [limits, setLimits] = useState(SINGLE_AGENT_LIMITS);
+  const [limits, setLimits] = useState(SINGLE_AGENT_TOKEN_LIMITS);
   const [enrolment, setEnrolment] = useState<MadeEnrollmentToken | null>(null);
   const [problems, setProblems] = useState<Problems>({});
 
@@ -76,7 +76,9 @@ export function EnrolmentForm({ regions, reload }: EnrolmentFormProps): JSX.Elem
           <input
             type="checkbox"
             checked={limits.ephemeral}
-            onChange={() => setLimits(limits.ephemeral ? SINGLE_AGENT_LIMITS : AUTOSCALING_LIMITS)}
+            onChange={() =>
+              setLimits(limits.ephemeral ? SINGLE_AGENT_TOKEN_LIMITS : AUTOSCALING_TOKEN_LIMITS)
+            }
           />{" "}
           Autoscaling (reusable token, and no alert when an agent shuts down)
         </label>

@@ -1,9 +1,10 @@
-// Grades a region's statistics against its own baseline and against the other regions.
+// Rates how unusual a region's response times and availability are, compared with its own baseline
+// and with the other regions.
 import { greatest, group, median } from "d3-array";
 import type { RegionFigures, RegionGap, Slowdown } from "../api/types";
 import { exactMillis, millis, percent, span, stamp } from "../time";
 import { PHASE, PHASES, type State } from "../words";
-import { distanceAllowance, isActionable } from "./gaps";
+import { networkLatencyAllowanceMs, hasNonNetworkCause } from "./gaps";
 
 export const QUANTILES = ["p50", "p95", "p99"] as const;
 export type Quantile = (typeof QUANTILES)[number];
@@ -18,17 +19,17 @@ export interface GradedValue {
   text: string;
 }
 
-const SEVERE_AVAILABILITY = 0.99;
+const SEVERE_AVAILABILITY_THRESHOLD = 0.99;
 const SEVERE_BASELINE_RATIO = 3;
 /** Response time thresholds, as multiples of the other regions' median. */
-const NOTABLE_RATIO = 2;
-const SEVERE_RATIO = 5;
+const NOTABLE_LATENCY_RATIO = 2;
+const SEVERE_LATENCY_RATIO = 5;
 /** Smaller differences are ignored, so that 3 ms isn't flagged as three times slower than 1 ms. */
 const MIN_DIFFERENCE_MS = 25;
 
 const QUANTILE_LEGEND = [
-  `${NOTABLE_RATIO}× the other regions' median, allowing for distance`,
-  `${SEVERE_RATIO}× or more, or all checks failed`,
+  `${NOTABLE_LATENCY_RATIO}× the other regions' median, allowing for distance`,
+  `${SEVERE_LATENCY_RATIO}× or more, or all checks failed`,
 ] as const;
 
 /** The legend text for the `notable` and `severe` grades of each metric. */
@@ -37,7 +38,7 @@ export const GRADE_LEGENDS: Record<Metric, readonly [string, string]> = {
     "currently slower than baseline",
     `${SEVERE_BASELINE_RATIO}× baseline or more, or all checks failed`,
   ],
-  availability: ["some checks failed", `below ${SEVERE_AVAILABILITY * 100}%`],
+  availability: ["some checks failed", `below ${SEVERE_AVAILABILITY_THRESHOLD * 100}%`],
   p50: QUANTILE_LEGEND,
   p95: QUANTILE_LEGEND,
   p99: QUANTILE_LEGEND,
@@ -56,10 +57,10 @@ export const medianOfOtherRegions = (
 const findOngoingSlowdown = (slowdowns: Slowdown[]): Slowdown | undefined =>
   slowdowns.find(({ ended_at }) => !ended_at);
 
-const excessLatency = ({ observed, usual }: Slowdown): number => observed - usual;
+const msAboveBaseline = ({ observed, usual }: Slowdown): number => observed - usual;
 
 /** Returns the region's current problem, if any, regardless of the selected time range. */
-export function currentProblem({
+export function getCurrentProblem({
   state,
   slowdowns,
   failing_unconfirmed,
@@ -81,10 +82,11 @@ function gradeAgainstBaseline({
 
   const ongoingSlowdown = findOngoingSlowdown(slowdowns);
 
-  // The API reports the ratio for the worst slowdown, but the ongoing slowdown matters more.
+  // The API's ratio of response time to baseline describes the worst slowdown. If a different
+  // slowdown is ongoing, calculate the ratio for that one instead.
   const ratio =
-    ongoingSlowdown && band && ongoingSlowdown !== greatest(slowdowns, excessLatency)
-      ? 1 + excessLatency(ongoingSlowdown) / band.usual
+    ongoingSlowdown && band && ongoingSlowdown !== greatest(slowdowns, msAboveBaseline)
+      ? 1 + msAboveBaseline(ongoingSlowdown) / band.usual
       : worstRatio;
   const text = `${ratio.toFixed(ratio < 10 ? 1 : 0)}×`;
   if (!ongoingSlowdown && slowdowns.length > 0) return { grade: "past", text };
@@ -97,8 +99,8 @@ function gradeAgainstBaseline({
 function gradeQuantile(ms: number, expectedMs: number): GradedValue {
   const ratio = ms - expectedMs < MIN_DIFFERENCE_MS ? 1 : ms / expectedMs;
   const text = exactMillis(ms);
-  if (ratio >= SEVERE_RATIO) return { grade: "severe", text };
-  return { grade: ratio >= NOTABLE_RATIO ? "notable" : "usual", text };
+  if (ratio >= SEVERE_LATENCY_RATIO) return { grade: "severe", text };
+  return { grade: ratio >= NOTABLE_LATENCY_RATIO ? "notable" : "usual", text };
 }
 
 export function gradeRegion(
@@ -110,7 +112,7 @@ export function gradeRegion(
   if (metric === "availability") {
     const availability = stats.availability ?? 0;
     const text = percent(availability);
-    if (availability < SEVERE_AVAILABILITY) return { grade: "severe", text };
+    if (availability < SEVERE_AVAILABILITY_THRESHOLD) return { grade: "severe", text };
     return { grade: stats.failed > 0 ? "notable" : "usual", text };
   }
   if (stats.failed === stats.checks) return { grade: "severe", text: "all failed" };
@@ -120,26 +122,31 @@ export function gradeRegion(
   if (typeof ms !== "number") return { grade: "none", text: "–" };
 
   const otherRegionsMs = medianOfOtherRegions(allRegions, stats.region, metric) ?? ms;
-  return gradeQuantile(ms, otherRegionsMs + distanceAllowance(stats.gap));
+  return gradeQuantile(ms, otherRegionsMs + networkLatencyAllowanceMs(stats.gap));
 }
 
-/** A gap compares medians, so it is only shown with the metrics that are based on the median. */
-export const visibleGap = ({ gap }: RegionFigures, metric: Metric): RegionGap | undefined =>
-  gap && (metric === "change" || metric === "p50") ? gap : undefined;
+/**
+ * Returns how much slower the region is than the fastest region. That difference is between
+ * medians, so it is undefined for metrics that aren't based on the median.
+ */
+export const latencyGapForMetric = (
+  { gap }: RegionFigures,
+  metric: Metric,
+): RegionGap | undefined => (gap && (metric === "change" || metric === "p50") ? gap : undefined);
 
 export const isAnomalous = (
   stats: RegionFigures,
   allRegions: RegionFigures[],
   metric: Metric,
 ): boolean =>
-  currentProblem(stats) !== null ||
+  getCurrentProblem(stats) !== null ||
   stats.failed > 0 ||
-  visibleGap(stats, metric) !== undefined ||
+  latencyGapForMetric(stats, metric) !== undefined ||
   ["past", "notable", "severe"].includes(gradeRegion(stats, allRegions, metric).grade);
 
 /** Describes the ongoing or worst slowdown. Falls back to the median response time. */
 export function describeSlowdown({ slowdowns, p50 }: RegionFigures, now: number): string {
-  const slowdown = findOngoingSlowdown(slowdowns) ?? greatest(slowdowns, excessLatency);
+  const slowdown = findOngoingSlowdown(slowdowns) ?? greatest(slowdowns, msAboveBaseline);
   if (!slowdown) return `median ${millis(p50)}`;
   if (slowdown.ended_at) {
     return `for ${span(Date.parse(slowdown.ended_at) - Date.parse(slowdown.started_at))}, ended ${stamp(slowdown.ended_at, now)}`;
@@ -149,13 +156,16 @@ export function describeSlowdown({ slowdowns, p50 }: RegionFigures, now: number)
   return `${phase ? `${PHASE[phase]} ` : ""}${millis(slowdown.observed)} since ${stamp(slowdown.started_at, now)}`;
 }
 
-const largestGapFirst = (a: RegionFigures, b: RegionFigures): number =>
-  Number(isActionable(b.gap)) - Number(isActionable(a.gap)) ||
+const compareByLatencyGap = (a: RegionFigures, b: RegionFigures): number =>
+  Number(hasNonNetworkCause(b.gap)) - Number(hasNonNetworkCause(a.gap)) ||
   (b.gap?.extra ?? 0) - (a.gap?.extra ?? 0);
 
-/** Returns the region with the largest slowdown, failure rate or gap, in that order of priority. */
+/**
+ * Returns the region with the worst slowdown, or else the highest failure rate. Ties go to the
+ * region that is furthest behind the fastest region.
+ */
 export const mostAnomalousRegion = (allRegions: RegionFigures[]): RegionFigures | undefined =>
-  greatest(allRegions.toSorted(largestGapFirst), (stats) => {
+  greatest(allRegions.toSorted(compareByLatencyGap), (stats) => {
     if (stats.slowdowns.length > 0) return 1 + (stats.change ?? 0);
     // A region without successful checks has no response times to chart.
     if (stats.checks === stats.failed) return -1;

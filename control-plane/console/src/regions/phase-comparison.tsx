@@ -1,16 +1,16 @@
-// One monitor's regions side by side, with their request phases on a shared scale.
+// Compares a monitor's timing breakdown (DNS, TLS and so on) across regions, on a shared scale.
 import type { JSX } from "preact";
 import type { RegionFigures } from "../api/types";
 import { Card } from "../parts/page";
 import { PhaseBar, PhaseLegend, total } from "../parts/phases";
 import { exactMillis } from "../time";
-import { GapLabel } from "./gap-label";
-import { differingProperties } from "./gaps";
+import { LatencyGapLabel } from "./gap-label";
+import { differingResponseProperties } from "./gaps";
 import "./phase-comparison.css";
 
 export function PhaseComparison({ regions }: { regions: RegionFigures[] }): JSX.Element | null {
-  const scale = Math.max(...regions.map(({ phases }) => total(phases)));
-  if (regions.length < 2 || scale === 0) return null;
+  const longestMs = Math.max(...regions.map(({ phases }) => total(phases)));
+  if (regions.length < 2 || longestMs === 0) return null;
 
   const slowestFirst = regions.toSorted((a, b) => (b.p50 ?? 0) - (a.p50 ?? 0));
 
@@ -21,8 +21,8 @@ export function PhaseComparison({ regions }: { regions: RegionFigures[] }): JSX.
           <RegionRow
             key={stats.region}
             stats={stats}
-            scale={scale}
-            properties={differingProperties(stats, regions)}
+            scale={longestMs}
+            properties={differingResponseProperties(stats, regions)}
           />
         ))}
       </ul>
@@ -54,7 +54,7 @@ const RegionRow = ({
     {properties.length > 0 && <small>Latest: {properties.join(", ")}</small>}
     {gap && (
       <p>
-        <GapLabel gap={gap} /> {gap.summary}
+        <LatencyGapLabel gap={gap} /> {gap.summary}
       </p>
     )}
   </li>

@@ -9,23 +9,23 @@ import {
   type Metric,
   gradeRegion,
   describeSlowdown,
-  currentProblem,
+  getCurrentProblem,
   isAnomalous,
-  visibleGap,
+  latencyGapForMetric,
 } from "./grading";
-import { GapLabel } from "./gap-label";
+import { LatencyGapLabel } from "./gap-label";
 import { RegionComparison, GradedMetric, GradeLegend } from "./comparison";
 import { Glyph } from "../parts/glyph";
 import { Card, Scrolls } from "../parts/page";
 import { useNarrow } from "../parts/rows";
-import { type TimeRange, rangeQuery } from "../charts/time-range";
+import { type TimeRange, toRangeQuery } from "../charts/time-range";
 import { monitorHref, regionHref } from "../routes";
 import { plural } from "../time";
 
 /** With more regions than this, columns are narrower and small screens hide healthy regions. */
-const DENSE_LAYOUT_THRESHOLD = 9;
-/** With more regions than this, a column has no room for the cause of a gap. */
-const ABBREVIATED_GAP_THRESHOLD = 18;
+const MAX_REGIONS_IN_ROOMY_LAYOUT = 9;
+/** With more regions than this, a label such as "+480 ms waiting" is shortened to "+480". */
+const MAX_REGIONS_WITH_FULL_LABELS = 18;
 
 interface GridSettings {
   metric: Metric;
@@ -44,9 +44,9 @@ export function RegionGrid(): JSX.Element {
         <Card>
           <Grid monitors={monitors} metric={metric} range={range} />
           <GradeLegend metric={metric} />
-          {monitors.some(({ regions }) => regions.some((stats) => visibleGap(stats, metric))) && (
-            <GapLegend />
-          )}
+          {monitors.some(({ regions }) =>
+            regions.some((stats) => latencyGapForMetric(stats, metric)),
+          ) && <LatencyGapLegend />}
         </Card>
       )}
     </RegionComparison>
@@ -57,18 +57,18 @@ function DesktopGrid({ monitors, metric, range }: GridProps): JSX.Element {
   const regions = [
     ...new Set(monitors.flatMap((monitor) => monitor.regions.map(({ region }) => region))),
   ].sort();
-  const variant = regions.length > DENSE_LAYOUT_THRESHOLD ? "dense" : "roomy";
+  const variant = regions.length > MAX_REGIONS_IN_ROOMY_LAYOUT ? "dense" : "roomy";
 
   return (
     <Scrolls label="Monitors by region">
-      {variant === "dense" && <DenseLegend />}
+      {variant === "dense" && <DenseLayoutLegend />}
       <table class={`compared ${variant}`}>
         <thead>
           <tr>
             <th>Monitor</th>
             {regions.map((region) => (
               <th key={region}>
-                <a href={regionHref(region, rangeQuery(range))}>{region}</a>
+                <a href={regionHref(region, toRangeQuery(range))}>{region}</a>
               </th>
             ))}
           </tr>
@@ -77,7 +77,7 @@ function DesktopGrid({ monitors, metric, range }: GridProps): JSX.Element {
           {monitors.map((monitor) => (
             <tr key={monitor.monitor_id}>
               <th scope="row">
-                <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}>
+                <a href={monitorHref(monitor.monitor_id, toRangeQuery(range))}>
                   {titleOf(monitor.monitor_id, monitor.monitor)}
                 </a>
               </th>
@@ -86,7 +86,7 @@ function DesktopGrid({ monitors, metric, range }: GridProps): JSX.Element {
                 return (
                   <td key={name}>
                     {stats ? (
-                      <Tile
+                      <RegionTile
                         monitor={monitor}
                         stats={stats}
                         metric={metric}
@@ -122,19 +122,19 @@ function MonitorTiles({
   range,
 }: GridSettings & { monitor: MonitorComparison }): JSX.Element {
   const { regions } = monitor;
-  const [isExpanded, setExpanded] = useState(regions.length <= DENSE_LAYOUT_THRESHOLD);
+  const [isExpanded, setExpanded] = useState(regions.length <= MAX_REGIONS_IN_ROOMY_LAYOUT);
   const visibleRegions = regions.filter(
     (stats) => isExpanded || isAnomalous(stats, regions, metric),
   );
 
   return (
     <li>
-      <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}>
+      <a href={monitorHref(monitor.monitor_id, toRangeQuery(range))}>
         <b>{titleOf(monitor.monitor_id, monitor.monitor)}</b>
       </a>
       <div>
         {visibleRegions.map((stats) => (
-          <Tile
+          <RegionTile
             key={stats.region}
             monitor={monitor}
             stats={stats}
@@ -155,15 +155,15 @@ function MonitorTiles({
   );
 }
 
-interface TileProps extends GridSettings {
+interface RegionTileProps extends GridSettings {
   monitor: MonitorComparison;
   stats: RegionFigures;
   variant: "named" | "roomy" | "dense";
 }
 
 /** The background shows the current status, while the value covers the selected time range. */
-function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Element {
-  const problem = currentProblem(stats);
+function RegionTile({ monitor, stats, metric, range, variant }: RegionTileProps): JSX.Element {
+  const problem = getCurrentProblem(stats);
   const cell = gradeRegion(stats, monitor.regions, metric);
   const quantile = metric.startsWith("p") ? metric : null;
   const failureText =
@@ -183,7 +183,7 @@ function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Elemen
     .filter(Boolean)
     .join(", ");
 
-  const gap = hidesBaselineRatio ? undefined : visibleGap(stats, metric);
+  const gap = hidesBaselineRatio ? undefined : latencyGapForMetric(stats, metric);
   const description = `${stats.region}: ${[!hidesBaselineRatio && cell.text, note, gap?.label, problem?.text.toLowerCase()].filter(Boolean).join(", ")}`;
   const isDense = variant === "dense";
 
@@ -191,7 +191,7 @@ function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Elemen
     <a
       class={`tile ${problem?.state ?? cell.grade}`}
       href={monitorHref(monitor.monitor_id, {
-        ...rangeQuery(range),
+        ...toRangeQuery(range),
         focus: stats.region,
         quantile,
       })}
@@ -216,16 +216,16 @@ function Tile({ monitor, stats, metric, range, variant }: TileProps): JSX.Elemen
       )}
       {isDense ? failureText && <i class="dot failure-marks" /> : note && <small>{note}</small>}
       {gap && (
-        <GapLabel
+        <LatencyGapLabel
           gap={gap}
-          isAbbreviated={isDense && monitor.regions.length > ABBREVIATED_GAP_THRESHOLD}
+          isAbbreviated={isDense && monitor.regions.length > MAX_REGIONS_WITH_FULL_LABELS}
         />
       )}
     </a>
   );
 }
 
-const GapLegend = (): JSX.Element => (
+const LatencyGapLegend = (): JSX.Element => (
   <p class="legend">
     <span>
       “+” is the extra time compared with the fastest region. It is{" "}
@@ -235,7 +235,7 @@ const GapLegend = (): JSX.Element => (
   </p>
 );
 
-const DenseLegend = (): JSX.Element => (
+const DenseLayoutLegend = (): JSX.Element => (
   <p class="legend">
     <span>
       <i class="dot failure-marks" /> some checks failed

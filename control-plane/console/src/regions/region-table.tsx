@@ -11,7 +11,7 @@ import { STATE } from "../words";
 import { Glyph, toState } from "../parts/glyph";
 import { Scrolls } from "../parts/page";
 
-/** Enough of a fingerprint to tell certificates apart. */
+/** This many characters of a fingerprint are enough to tell certificates apart. */
 const FINGERPRINT_PREFIX_LENGTH = 8;
 
 const certificateKey = ({ certificate }: RegionFigures): string | undefined =>
@@ -83,7 +83,7 @@ export function RegionTable({ stats: regionStats, series }: RegionTableProps): J
               {hasCertificates && (
                 <td class="whole wraps" data-label="Certificate">
                   {stats.certificate ? (
-                    <Certificate
+                    <CertificateSummary
                       certificate={stats.certificate}
                       differs={differsFromMajority(certificateKey(stats), certificates)}
                     />
@@ -136,12 +136,12 @@ export function CurrentStatus({
   );
 }
 
-interface CertificateProps {
+interface CertificateSummaryProps {
   certificate: SeenCertificate;
   differs: boolean;
 }
 
-const Certificate = ({ certificate, differs }: CertificateProps): JSX.Element => (
+const CertificateSummary = ({ certificate, differs }: CertificateSummaryProps): JSX.Element => (
   <>
     {Date.parse(certificate.expires_at) < now() ? "expired" : "expires"}{" "}
     {date(certificate.expires_at)} {differs && <DiffersBadge />}
@@ -157,7 +157,7 @@ const Certificate = ({ certificate, differs }: CertificateProps): JSX.Element =>
   </>
 );
 
-const BAR_HEIGHTS = { unknown: 1, up: 4, degraded: 9, down: 16 };
+const BAR_HEIGHT_BY_STATE = { unknown: 1, up: 4, degraded: 9, down: 16 };
 
 /** Draws one bar per interval. Taller bars indicate a worse status. */
 function CheckStrip({ points }: { points: SeriesPoint[] }): JSX.Element {
@@ -167,18 +167,20 @@ function CheckStrip({ points }: { points: SeriesPoint[] }): JSX.Element {
   return (
     <svg
       class="strip"
-      viewBox={`0 0 ${points.length || 1} ${BAR_HEIGHTS.down}`}
+      viewBox={`0 0 ${points.length || 1} ${BAR_HEIGHT_BY_STATE.down}`}
       preserveAspectRatio="none"
       role="img"
       aria-label={`${plural(points.length, "interval")}, ${failingCount} with failures, ${emptyCount} without checks`}
     >
-      {Object.entries(BAR_HEIGHTS).map(([state, height]) => (
+      {Object.entries(BAR_HEIGHT_BY_STATE).map(([state, height]) => (
         <path
           key={state}
           class={state}
           d={points
             .map((point, step) =>
-              point.state === state ? `M${step} ${BAR_HEIGHTS.down}v${-height}h1v${height}Z` : "",
+              point.state === state
+                ? `M${step} ${BAR_HEIGHT_BY_STATE.down}v${-height}h1v${height}Z`
+                : "",
             )
             .join("")}
         />

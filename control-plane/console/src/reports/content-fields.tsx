@@ -14,7 +14,7 @@ export interface ReportContent extends MonitorSelection {
   public: boolean;
 }
 
-export const CONTENT_FIELDS = ["monitors", "labels", "title", "group_by", "time_zone"];
+export const REPORT_CONTENT_FIELD_NAMES = ["monitors", "labels", "title", "group_by", "time_zone"];
 
 /** Omits blank fields so that the API applies its defaults. */
 export const omitBlankFields = ({
@@ -27,7 +27,7 @@ export const omitBlankFields = ({
   time_zone: time_zone.trim() || undefined,
 });
 
-export const ContentFields = ({
+export const ReportContentFields = ({
   value,
   change,
   problems,

@@ -1,4 +1,4 @@
-// Lists uptime corrections, for the organisation or for one monitor.
+// Lists uptime corrections, which are manual adjustments that exclude a period or add an outage.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
@@ -17,7 +17,7 @@ const CorrectionForm = lazy(async () => (await import("./correction-form")).Corr
 
 const REFRESH_SECONDS = 15;
 /** Longer lists are collapsed by default on a monitor's page. */
-const MAX_EXPANDED_CORRECTIONS = 3;
+const MAX_CORRECTIONS_BEFORE_COLLAPSING = 3;
 
 interface CorrectionRowProps {
   correction: CorrectedSpan;
@@ -138,7 +138,7 @@ export function MonitorCorrections({
   return (
     <div class="corrections">
       {corrections.length > 0 && (
-        <details open={corrections.length <= MAX_EXPANDED_CORRECTIONS}>
+        <details open={corrections.length <= MAX_CORRECTIONS_BEFORE_COLLAPSING}>
           <summary>{plural(corrections.length, "correction")}</summary>
           <ul class="lines">
             {corrections.map((correction) => (

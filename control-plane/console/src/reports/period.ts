@@ -30,7 +30,7 @@ export const monthName = (month: string): string =>
   });
 
 /** Adds a day to the end date, because the API's `to` is exclusive. */
-export function periodQuery({ month, startDate, endDate }: ReportPeriod): {
+export function toPeriodQuery({ month, startDate, endDate }: ReportPeriod): {
   month?: string;
   from?: string;
   to?: string;

@@ -11,12 +11,12 @@ import { narrow, query } from "../routes";
 import { utc } from "../time";
 import { toDateTimeLocal } from "../datetime-local";
 import {
-  CONTENT_FIELDS,
+  REPORT_CONTENT_FIELD_NAMES,
   type ReportContent,
-  ContentFields,
+  ReportContentFields,
   omitBlankFields,
 } from "./content-fields";
-import { type ReportPeriod, monthName, periodQuery, recentMonths } from "./period";
+import { type ReportPeriod, monthName, toPeriodQuery, recentMonths } from "./period";
 import { type ReportPreview, ReportView, fetchPreview } from "./report-view";
 import type { FieldsProps } from "../parts/monitor-selection";
 
@@ -87,7 +87,7 @@ export function ReportForm(): JSX.Element {
     const monitor = settings.monitors.join(",");
     const label = formatLabels(settings.labels).join(",");
     const reportQuery = {
-      ...periodQuery(settings),
+      ...toPeriodQuery(settings),
       ...omitBlankFields(settings),
       monitor: monitor || undefined,
       label: label || undefined,
@@ -120,12 +120,12 @@ export function ReportForm(): JSX.Element {
         <Form
           send={handleSubmit}
           submit="Show report"
-          shown={[...CONTENT_FIELDS, "month", "from", "to"]}
+          shown={[...REPORT_CONTENT_FIELD_NAMES, "month", "from", "to"]}
         >
           {(problems) => (
             <>
               <PeriodFields value={settings} change={change} problems={problems} />
-              <ContentFields value={settings} change={change} problems={problems} />
+              <ReportContentFields value={settings} change={change} problems={problems} />
             </>
           )}
         </Form>

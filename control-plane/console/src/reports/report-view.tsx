@@ -9,9 +9,9 @@ import { Card, Nothing } from "../parts/page";
 import { save } from "../save";
 
 const CSV_TABLES = ["monitors", "labels", "regions", "objectives", "outages", "corrections"];
-const STYLE_PATTERN = /<style>(.*?)<\/style>/s;
+const STYLE_ELEMENT_PATTERN = /<style>(.*?)<\/style>/s;
 /** Rendering a larger report would freeze the console for several seconds. */
-const MAX_PREVIEW_LENGTH = 3_000_000;
+const MAX_PREVIEW_HTML_CHARS = 3_000_000;
 
 type ReportQuery = NonNullable<Params<"/reports">["query"]>;
 
@@ -41,7 +41,7 @@ function ReportFrame({ html }: { html: string }): JSX.Element {
     const frameWindow = frame.current?.contentDocument?.defaultView;
     if (!frameWindow) return;
     const sheet = new frameWindow.CSSStyleSheet();
-    sheet.replaceSync(STYLE_PATTERN.exec(html)?.[1] ?? "");
+    sheet.replaceSync(STYLE_ELEMENT_PATTERN.exec(html)?.[1] ?? "");
     frameWindow.document.adoptedStyleSheets = [sheet];
   };
 
@@ -51,7 +51,7 @@ function ReportFrame({ html }: { html: string }): JSX.Element {
       class="report"
       title="Report"
       sandbox="allow-same-origin"
-      srcdoc={html.replace(STYLE_PATTERN, "")}
+      srcdoc={html.replace(STYLE_ELEMENT_PATTERN, "")}
       onLoad={applyStyles}
     />
   );
@@ -92,7 +92,7 @@ export function ReportView({ query, html, warning }: ReportPreview): JSX.Element
           {formatError(warning)}
         </p>
       )}
-      {html.length > MAX_PREVIEW_LENGTH ? (
+      {html.length > MAX_PREVIEW_HTML_CHARS ? (
         <Nothing loaded>
           This report is too large to preview. Download it, or choose fewer monitors.
         </Nothing>

@@ -8,7 +8,7 @@ import { useDraft } from "../parts/use-draft";
 import { Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField, TextField } from "../parts/inputs";
 import { ManagedAsCodeNotice } from "../settings/sources";
-import { CONTENT_FIELDS, ContentFields, omitBlankFields } from "./content-fields";
+import { REPORT_CONTENT_FIELD_NAMES, ReportContentFields, omitBlankFields } from "./content-fields";
 
 interface ScheduleFormProps {
   existing?: ReportSchedule;
@@ -48,7 +48,7 @@ export function ScheduleForm({ existing, close }: ScheduleFormProps): JSX.Elemen
         send={handleSubmit}
         submit={existing ? "Save" : "Create schedule"}
         cancel={close}
-        shown={[...CONTENT_FIELDS, "name", "to"]}
+        shown={[...REPORT_CONTENT_FIELD_NAMES, "name", "to"]}
       >
         {(problems) => (
           <>
@@ -78,7 +78,7 @@ export function ScheduleForm({ existing, close }: ScheduleFormProps): JSX.Elemen
                 change={(every) => change({ every })}
               />
             </div>
-            <ContentFields problems={problems} value={draft} change={change} />
+            <ReportContentFields problems={problems} value={draft} change={change} />
           </>
         )}
       </Form>

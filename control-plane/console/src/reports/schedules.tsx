@@ -17,7 +17,7 @@ import { describeSelection } from "../parts/monitor-selection";
 
 const REFRESH_SECONDS = 5;
 
-function deliveryStatus(email: ReportMail | undefined): [State, string] {
+function describeDeliveryStatus(email: ReportMail | undefined): [State, string] {
   if (!email) return ["unknown", "nothing sent yet"];
   if (email.sent_at) return ["up", `sent ${full(email.sent_at)}`];
   if (!email.next_at) return ["down", "delivery failed, no more retries"];
@@ -33,7 +33,7 @@ interface RecipientProps {
 }
 
 function Recipient({ address, email }: RecipientProps): JSX.Element {
-  const [state, text] = deliveryStatus(email);
+  const [state, text] = describeDeliveryStatus(email);
   return (
     <li>
       <Glyph state={state} /> {address} <small>{text}</small>{" "}

@@ -1,11 +1,11 @@
-// Search entries for the manual's pages and sections.
+// Builds the search entries for the pages and sections of the built-in manual.
 import { MANUAL_PAGES, type ManualPage } from "../manual/pages";
-import { type SearchEntry, indexEntry } from "./rank";
+import { type SearchEntry, toIndexedEntry } from "./rank";
 
 /** Only the titles of these pages are indexed, because their text would match most queries. */
-const TITLE_ONLY_PAGES = /^\/manual($|\/(development|benchmarks|upgrades))/;
+const TITLE_ONLY_PAGE_PATTERN = /^\/manual($|\/(development|benchmarks|upgrades))/;
 
-const ABBREVIATIONS: Record<string, string[]> = {
+const KEYWORDS_BY_PAGE: Record<string, string[]> = {
   "single-sign-on": ["SSO", "OIDC", "OpenID Connect"],
   kubernetes: ["k8s"],
   commands: ["CLI"],
@@ -17,10 +17,10 @@ function manualPageEntries(path: string, { title, headings, topics }: ManualPage
     kind: "Manual",
     name: title,
     aliases: [file],
-    keywords: ABBREVIATIONS[file],
+    keywords: KEYWORDS_BY_PAGE[file],
     to: path,
   };
-  if (TITLE_ONLY_PAGES.test(path)) return [page];
+  if (TITLE_ONLY_PAGE_PATTERN.test(path)) return [page];
 
   return [
     { ...page, topics },
@@ -38,4 +38,4 @@ function manualPageEntries(path: string, { title, headings, topics }: ManualPage
 
 export const MANUAL_ENTRIES = [...MANUAL_PAGES]
   .flatMap(([path, page]) => (page.isRedirectStub ? [] : manualPageEntries(path, page)))
-  .map(indexEntry);
+  .map(toIndexedEntry);

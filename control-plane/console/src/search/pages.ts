@@ -4,7 +4,7 @@ import { NAMES } from "../parts/channel-kinds";
 import { PAGE_SHORTCUTS } from "../page-shortcuts";
 import type { SearchEntry } from "./rank";
 
-const KEYWORDS: Record<(typeof PAGE_SHORTCUTS)[number][2], string> = {
+const KEYWORDS_BY_PATH: Record<(typeof PAGE_SHORTCUTS)[number][2], string> = {
   "/": "monitor, check, checks, home, dashboard, overview, uptime, bulk edit",
   "/incidents":
     "incident, outage, outages, downtime, acknowledge, ack, post-mortem, postmortem, history",
@@ -77,7 +77,7 @@ const SECONDARY_PAGES: readonly (readonly [
   ["Database", "/settings?part=disk", "admin", "disk, storage, retention"],
 ];
 
-const pageEntry = (name: string, path: string, keywords: string): SearchEntry => ({
+const createPageEntry = (name: string, path: string, keywords: string): SearchEntry => ({
   kind: "Page",
   name,
   to: path,
@@ -85,12 +85,12 @@ const pageEntry = (name: string, path: string, keywords: string): SearchEntry =>
 });
 
 export const MAIN_PAGES = PAGE_SHORTCUTS.map(([, name, path]) =>
-  pageEntry(name, path, KEYWORDS[path]),
+  createPageEntry(name, path, KEYWORDS_BY_PATH[path]),
 );
 
 export const pageEntries = (hasRole: (role: Role) => boolean): SearchEntry[] => [
   ...MAIN_PAGES,
   ...SECONDARY_PAGES.filter(([, , role]) => hasRole(role)).map(([name, path, , keywords]) =>
-    pageEntry(name, path, keywords),
+    createPageEntry(name, path, keywords),
   ),
 ];

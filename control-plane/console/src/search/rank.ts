@@ -60,7 +60,7 @@ export interface RankedResults {
 
 /** Stops results of one kind, such as monitors, from crowding out the rest. */
 const MAX_RESULTS_PER_KIND = 6;
-const MAX_INCIDENTS = 3;
+const MAX_INCIDENT_RESULTS = 3;
 
 /** Ignores case and punctuation, so that `Orders API` matches `orders-api`. */
 const normalise = (text: string): string =>
@@ -69,7 +69,7 @@ const normalise = (text: string): string =>
     .replace(/[\s._/:,()-]+/g, " ")
     .trim();
 
-export function indexEntry(entry: SearchEntry): IndexedEntry {
+export function toIndexedEntry(entry: SearchEntry): IndexedEntry {
   const names = [entry.name, ...(entry.aliases ?? [])].map(normalise);
   const keywords = (entry.keywords ?? []).map(normalise);
 
@@ -89,29 +89,29 @@ export function findByName(
   return entries.find(({ names }) => names.includes(text))?.entry;
 }
 
-const EXACT_MATCH_DISTANCE = 0;
-/** A match on the name or a keyword has at most this distance. */
-const MAX_NAME_MATCH_DISTANCE = 3;
-/** Added to the distance of manual entries, so that documentation ranks below resources. */
-const MANUAL_PENALTIES = { title: 10, heading: 20, text: 30 };
+const EXACT_MATCH_RANK = 0;
+/** Ranks up to this value mean that the query matched the entry's name or a keyword. */
+const WORST_NAME_MATCH_RANK = 3;
+/** Added to the rank of pages from the manual, so that they are listed after other results. */
+const DOCS_RANK_PENALTIES = { title: 10, heading: 20, text: 30 };
 
-/** Scores a match, where lower is better. Returns undefined if the entry doesn't match. */
-function matchDistance(
+/** Ranks how well the entry matches, where 0 is best. Returns undefined if it doesn't match. */
+function rankMatch(
   { entry, names, keywords, searchText }: IndexedEntry,
   text: string,
   words: string[],
 ): number | undefined {
   const matchesAllWords = words.every((word) => searchText.includes(word));
 
-  // The kind can narrow a query, as in "channel ops", but doesn't count as a match on its own.
+  // A query may include the entry's kind, as in "channel ops", but the kind alone is not a match.
   const matchesWithKind = (): boolean =>
     words.some((word) => searchText.includes(word)) &&
     words.every((word) => searchText.includes(word) || entry.kind.toLowerCase().includes(word));
 
   if (!matchesAllWords && !(words.length > 1 && matchesWithKind())) return undefined;
 
-  // The conditions run from strongest to weakest, so the index of the first match is the score.
-  const distance = [
+  // The conditions are ordered from best to worst, so the index of the first true one is the rank.
+  const rank = [
     names.includes(text),
     keywords.includes(text),
     names.some((name) => name.startsWith(text)),
@@ -119,19 +119,19 @@ function matchDistance(
     words.every((word) => searchText.includes(` ${word}`)),
     true,
   ].indexOf(true);
-  if (entry.kind !== "Manual") return distance;
+  if (entry.kind !== "Manual") return rank;
 
   const wordsInName = words.filter((word) => names.some((name) => name.includes(word)));
   if (entry.isSection) {
-    return wordsInName.length > 0 ? MANUAL_PENALTIES.heading + distance : undefined;
+    return wordsInName.length > 0 ? DOCS_RANK_PENALTIES.heading + rank : undefined;
   }
-  if (distance <= MAX_NAME_MATCH_DISTANCE) return MANUAL_PENALTIES.title + distance;
+  if (rank <= WORST_NAME_MATCH_RANK) return DOCS_RANK_PENALTIES.title + rank;
 
   const wordPositions = words.map((word) => searchText.indexOf(` ${word}`));
 
   return wordPositions.includes(-1) && wordsInName.length === 0
     ? undefined
-    : MANUAL_PENALTIES.text + Math.max(...wordPositions);
+    : DOCS_RANK_PENALTIES.text + Math.max(...wordPositions);
 }
 
 const stateRank = ({ state }: SearchEntry): number => ORDER.indexOf(state ?? "up");
@@ -142,13 +142,13 @@ export function rankEntries(entries: readonly IndexedEntry[], query: string): Ra
   if (!text) return { results: [], hiddenCount: 0, isExact: false };
 
   const words = text.split(" ");
-  const matches: { entry: SearchEntry; distance: number; kind: number }[] = [];
+  const matches: { entry: SearchEntry; rank: number; kind: number }[] = [];
   for (const candidate of entries) {
-    const distance = matchDistance(candidate, text, words);
-    if (distance !== undefined) {
+    const rank = rankMatch(candidate, text, words);
+    if (rank !== undefined) {
       matches.push({
         entry: candidate.entry,
-        distance,
+        rank,
         kind: ENTRY_KINDS.indexOf(candidate.entry.kind),
       });
     }
@@ -156,7 +156,7 @@ export function rankEntries(entries: readonly IndexedEntry[], query: string): Ra
 
   matches.sort(
     (a, b) =>
-      a.distance - b.distance ||
+      a.rank - b.rank ||
       a.kind - b.kind ||
       stateRank(a.entry) - stateRank(b.entry) ||
       a.entry.name.length - b.entry.name.length,
@@ -171,7 +171,7 @@ export function rankEntries(entries: readonly IndexedEntry[], query: string): Ra
 
     const count = (countByKind.get(entry.kind) ?? 0) + 1;
     countByKind.set(entry.kind, count);
-    if (count <= (entry.kind === "Incident" ? MAX_INCIDENTS : MAX_RESULTS_PER_KIND)) {
+    if (count <= (entry.kind === "Incident" ? MAX_INCIDENT_RESULTS : MAX_RESULTS_PER_KIND)) {
       results.push(entry);
     }
   }
@@ -179,6 +179,6 @@ export function rankEntries(entries: readonly IndexedEntry[], query: string): Ra
   return {
     results,
     hiddenCount: seenPaths.size - results.length,
-    isExact: matches[0]?.distance === EXACT_MATCH_DISTANCE && matches[0].entry.kind !== "Incident",
+    isExact: matches[0]?.rank === EXACT_MATCH_RANK && matches[0].entry.kind !== "Incident",
   };
 }

@@ -7,12 +7,12 @@ import { incidentBadge, incidentState } from "../incidents/summary";
 import { NAMES } from "../parts/channel-kinds";
 import { shownState, toState } from "../parts/glyph";
 import { full } from "../time";
-import { type SearchEntry, type IndexedEntry, type EntryKind, indexEntry } from "./rank";
+import { type SearchEntry, type IndexedEntry, type EntryKind, toIndexedEntry } from "./rank";
 
-/** The limit per request. Users can find older incidents by searching for the monitor's name. */
-const MAX_INCIDENTS = 200;
+/** Older incidents aren't loaded unless the user searches for the monitor's name. */
+const MAX_INCIDENTS_PER_REQUEST = 200;
 
-const monitorEntry = ({
+const monitorToSearchEntry = ({
   id,
   name,
   title,
@@ -33,12 +33,12 @@ const monitorEntry = ({
 const monitorIndexCache = new WeakMap<BoardItem, IndexedEntry>();
 
 export function indexMonitor(item: BoardItem): IndexedEntry {
-  const entry = monitorIndexCache.get(item) ?? indexEntry(monitorEntry(item));
+  const entry = monitorIndexCache.get(item) ?? toIndexedEntry(monitorToSearchEntry(item));
   monitorIndexCache.set(item, entry);
   return entry;
 }
 
-const incidentEntry = (incident: Incident): SearchEntry => ({
+const incidentToSearchEntry = (incident: Incident): SearchEntry => ({
   kind: "Incident",
   name: incident.subject.name,
   note: `${incidentBadge(incident)}, started ${full(incident.started_at)}`,
@@ -51,12 +51,14 @@ async function fetchIncidentEntries(query: {
   monitor?: string;
 }): Promise<SearchEntry[]> {
   return (
-    await answer(api.GET("/incidents", { params: { query: { ...query, limit: MAX_INCIDENTS } } }))
-  ).items.map(incidentEntry);
+    await answer(
+      api.GET("/incidents", { params: { query: { ...query, limit: MAX_INCIDENTS_PER_REQUEST } } }),
+    )
+  ).items.map(incidentToSearchEntry);
 }
 
 /** Creates an entry that links to the resource's row on a list page. */
-const resourceEntry = (
+const resourceToSearchEntry = (
   kind: EntryKind,
   page: string,
   { id, name, title }: { id: string; name: string; title?: string | null },
@@ -83,14 +85,16 @@ const RESOURCE_LOADERS: readonly (readonly [
     "viewer",
     async () =>
       (await all("/channels")).map((channel) =>
-        resourceEntry("Channel", "/notifications", channel, NAMES[channel.kind]),
+        resourceToSearchEntry("Channel", "/notifications", channel, NAMES[channel.kind]),
       ),
   ],
   [
     "routes",
     "viewer",
     async () =>
-      (await all("/routes")).map((route) => resourceEntry("Route", "/notifications", route)),
+      (await all("/routes")).map((route) =>
+        resourceToSearchEntry("Route", "/notifications", route),
+      ),
   ],
   [
     "silences",
@@ -99,7 +103,7 @@ const RESOURCE_LOADERS: readonly (readonly [
       (await all("/silences"))
         .filter(isUnexpired)
         .map(({ id, comment, matchers }) =>
-          resourceEntry(
+          resourceToSearchEntry(
             "Silence",
             "/maintenance",
             { id, name: comment || "Silence" },
@@ -113,14 +117,16 @@ const RESOURCE_LOADERS: readonly (readonly [
     async () =>
       (await all("/maintenance-windows"))
         .filter(isUnexpired)
-        .map((maintenance) => resourceEntry("Maintenance window", "/maintenance", maintenance)),
+        .map((maintenance) =>
+          resourceToSearchEntry("Maintenance window", "/maintenance", maintenance),
+        ),
   ],
   [
     "status pages",
     "viewer",
     async () =>
       (await all("/status-pages")).map((page) =>
-        resourceEntry("Status page", "/status-pages", page),
+        resourceToSearchEntry("Status page", "/status-pages", page),
       ),
   ],
   // The SLO page truncates long lists, so the link includes a filter.
@@ -129,7 +135,11 @@ const RESOURCE_LOADERS: readonly (readonly [
     "viewer",
     async () =>
       (await all("/objectives")).map((objective) =>
-        resourceEntry("SLO", `/objectives?text=${encodeURIComponent(objective.name)}`, objective),
+        resourceToSearchEntry(
+          "SLO",
+          `/objectives?text=${encodeURIComponent(objective.name)}`,
+          objective,
+        ),
       ),
   ],
   [
@@ -137,14 +147,14 @@ const RESOURCE_LOADERS: readonly (readonly [
     "viewer",
     async () =>
       (await all("/report-schedules")).map((schedule) =>
-        resourceEntry("Report schedule", "/reports?part=schedules", schedule),
+        resourceToSearchEntry("Report schedule", "/reports?part=schedules", schedule),
       ),
   ],
   [
     "secrets",
     "viewer",
     async () =>
-      (await all("/secrets")).map((secret) => resourceEntry("Secret", "/secrets", secret)),
+      (await all("/secrets")).map((secret) => resourceToSearchEntry("Secret", "/secrets", secret)),
   ],
   [
     "regions",
@@ -161,7 +171,7 @@ const RESOURCE_LOADERS: readonly (readonly [
     "viewer",
     async () =>
       (await all("/agents", { state: "enrolled,quarantined" })).map(({ id, host_name, region }) =>
-        resourceEntry("Agent", "/regions?view=agents", { id, name: host_name }, region),
+        resourceToSearchEntry("Agent", "/regions?view=agents", { id, name: host_name }, region),
       ),
   ],
   [
@@ -169,7 +179,7 @@ const RESOURCE_LOADERS: readonly (readonly [
     "admin",
     async () =>
       (await answer(api.GET("/people"))).items.map(({ id, email, role }) =>
-        resourceEntry("User", "/settings?part=people", { id, name: email }, role),
+        resourceToSearchEntry("User", "/settings?part=people", { id, name: email }, role),
       ),
   ],
   [
@@ -177,7 +187,12 @@ const RESOURCE_LOADERS: readonly (readonly [
     "admin",
     async () =>
       (await answer(api.GET("/api-tokens"))).items.map((token) =>
-        resourceEntry("API token", "/settings?part=tokens", token, token.person ?? undefined),
+        resourceToSearchEntry(
+          "API token",
+          "/settings?part=tokens",
+          token,
+          token.person ?? undefined,
+        ),
       ),
   ],
 ];
@@ -208,7 +223,7 @@ function useResourceList(
   return toResourceList(
     name,
     key !== null,
-    useRead(key, async () => (await fetchEntries()).map(indexEntry)),
+    useRead(key, async () => (await fetchEntries()).map(toIndexedEntry)),
   );
 }
 

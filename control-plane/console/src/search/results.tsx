@@ -20,11 +20,11 @@ import {
   type SearchEntry,
   type IndexedEntry,
   type RankedResults,
-  indexEntry,
+  toIndexedEntry,
   findByName,
   rankEntries,
 } from "./rank";
-import { type MonitorForm, newMonitorForm, settingEntries } from "./settings";
+import { type MonitorFormLink, newMonitorFormLink, settingEntries } from "./settings";
 
 export interface SearchResultsProps {
   input: HTMLInputElement;
@@ -53,16 +53,17 @@ function defaultResults(monitors: IndexedEntry[]): RankedResults {
   };
 }
 
-const mayOpen: typeof hasRole = (role) => (role === "editor" ? mayCreate() : hasRole(role));
+const meetsRequiredRole: typeof hasRole = (role) =>
+  role === "editor" ? mayCreate() : hasRole(role);
 
-function currentMonitorForm(): MonitorForm | undefined {
+function currentMonitorFormLink(): MonitorFormLink | undefined {
   const id = /^\/monitors\/([^/]+)/.exec(path.value)?.[1] ?? "";
   const monitor = live.value?.items.get(id === "new" ? (query.value.get("clone") ?? "") : id);
   const kind =
     kindValues.find((value) => value === (monitor?.kind ?? query.value.get("kind"))) ?? "http";
 
   // Preserve the URL's query string, because changing it would reset the form.
-  if (id === "new") return { ...newMonitorForm(kind), path: path.value + location.search };
+  if (id === "new") return { ...newMonitorFormLink(kind), path: path.value + location.search };
   if (!mayEdit(monitor?.labels.team)) return undefined;
 
   return (
@@ -79,7 +80,10 @@ function useSearchResults(text: string): RankedResults & { lists: ResourceList[]
   const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(indexMonitor), [board]);
   const pages = useMemo(
     () =>
-      [...pageEntries(mayOpen), ...settingEntries(mayOpen, currentMonitorForm())].map(indexEntry),
+      [
+        ...pageEntries(meetsRequiredRole),
+        ...settingEntries(meetsRequiredRole, currentMonitorFormLink()),
+      ].map(toIndexedEntry),
     [me.value, board],
   );
 
@@ -118,7 +122,7 @@ export function SearchResults({
   const activeIndex = Math.max(0, selectionIndex);
   const activePath = results[activeIndex]?.to;
 
-  // No list starts loading until the user's role is known.
+  // Searching counts as loading until the user's role is known, because the requests depend on it.
   const isLoading = !me.value || lists.some((list) => list.isLoading);
 
   useLayoutEffect(() => {

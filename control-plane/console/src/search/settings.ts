@@ -117,7 +117,7 @@ const CHECK_TYPE_KEYWORDS: Partial<Record<Kind, string>> = {
   mysql: "MariaDB",
 };
 
-const OTHER_SETTINGS: readonly (readonly [
+const NON_MONITOR_SETTINGS: readonly (readonly [
   page: string,
   role: Role,
   settings: readonly (readonly [name: string, to: string, keywords: string])[],
@@ -241,14 +241,19 @@ const OTHER_SETTINGS: readonly (readonly [
   ],
 ];
 
-/** The form of the monitor that the user is viewing or creating. */
-export interface MonitorForm {
+/** A link to the form for editing or creating a monitor. */
+export interface MonitorFormLink {
   kind: Kind;
   label: string;
   path: string;
 }
 
-const settingEntry = (name: string, note: string, path: string, keywords: string): SearchEntry => ({
+const createSettingEntry = (
+  name: string,
+  note: string,
+  path: string,
+  keywords: string,
+): SearchEntry => ({
   kind: "Setting",
   name,
   note,
@@ -256,7 +261,7 @@ const settingEntry = (name: string, note: string, path: string, keywords: string
   keywords: keywords.split(", "),
 });
 
-export const newMonitorForm = (kind: Kind): MonitorForm => ({
+export const newMonitorFormLink = (kind: Kind): MonitorFormLink => ({
   kind,
   label: "New monitor",
   path: kind === "http" ? "/monitors/new" : `/monitors/new?kind=${kind}`,
@@ -266,13 +271,15 @@ export const newMonitorForm = (kind: Kind): MonitorForm => ({
  * Links each setting to the current monitor's form. If that check type lacks the setting, links to
  * the form for a new monitor instead.
  */
-function monitorSettingEntries(currentForm: MonitorForm | undefined): SearchEntry[] {
-  const forms = [...(currentForm ? [currentForm] : []), ...kindValues.map(newMonitorForm)];
+function monitorSettingEntries(currentForm: MonitorFormLink | undefined): SearchEntry[] {
+  const forms = [...(currentForm ? [currentForm] : []), ...kindValues.map(newMonitorFormLink)];
   return MONITOR_SETTINGS.flatMap(([name, field, keywords]) => {
     const form = forms.find(({ kind }) =>
       visibleFields(SECTIONS, kind, { kind }).some(({ path }) => path === field),
     );
-    return form ? settingEntry(name, form.label, `${form.path}#field-${field}`, keywords) : [];
+    return form
+      ? createSettingEntry(name, form.label, `${form.path}#field-${field}`, keywords)
+      : [];
   });
 }
 
@@ -280,21 +287,21 @@ const checkTypeEntries = (): SearchEntry[] =>
   kindValues
     .filter((kind) => kind !== "http")
     .map((kind) =>
-      settingEntry(
+      createSettingEntry(
         `${KIND[kind]} monitor`,
         "New monitor",
-        newMonitorForm(kind).path,
+        newMonitorFormLink(kind).path,
         `${kind}, ${kind} check, ${CHECK_TYPE_KEYWORDS[kind] ?? KIND[kind]}`,
       ),
     );
 
 export function settingEntries(
   hasRole: (role: Role) => boolean,
-  currentForm?: MonitorForm,
+  currentForm?: MonitorFormLink,
 ): SearchEntry[] {
-  const otherEntries = OTHER_SETTINGS.flatMap(([page, role, settings]) =>
+  const otherEntries = NON_MONITOR_SETTINGS.flatMap(([page, role, settings]) =>
     hasRole(role)
-      ? settings.map(([name, path, keywords]) => settingEntry(name, page, path, keywords))
+      ? settings.map(([name, path, keywords]) => createSettingEntry(name, page, path, keywords))
       : [],
   );
   return hasRole("editor")

@@ -34,7 +34,7 @@ export const toSecretDraft = ({ name, hosts, source }: StoredSecret): SecretDraf
 
 const parseHosts = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
 
-/** The value isn't trimmed, because whitespace may be part of the secret. */
+/** The secret's value is sent without trimming, because whitespace may be part of it. */
 export const toCreateRequest = ({
   name,
   hosts,

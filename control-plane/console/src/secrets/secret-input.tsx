@@ -64,7 +64,10 @@ export function SecretInput({
   );
 }
 
-/** Render this once per page. The link opens in a new tab to preserve unsaved input. */
+/**
+ * Explains how to reference a secret, and provides the suggestions for `SecretInput`. Render it
+ * only once per page. Its link opens in a new tab to preserve unsaved input.
+ */
 export function SecretHint({ fieldNames }: { fieldNames: string }): JSX.Element {
   const secrets = useSecrets().data?.filter(({ team }) => mayUse(team)) ?? [];
   return (

@@ -13,8 +13,8 @@ import { Action } from "../parts/form";
 import { EditSecretForm, RotateSecretForm } from "./secret-forms";
 import { Time } from "../parts/time";
 
-/** Longer lists are collapsed by default. */
-const MAX_EXPANDED_USES = 8;
+/** If more monitors and channels than this use a secret, their list starts collapsed. */
+const MAX_USAGES_BEFORE_COLLAPSING = 8;
 
 interface SecretRowProps {
   secret: Secret;
@@ -188,7 +188,7 @@ function UsedByList({ secret: { uses, used_by } }: { secret: Secret }): JSX.Elem
     </ul>
   );
 
-  return uses > MAX_EXPANDED_USES ? (
+  return uses > MAX_USAGES_BEFORE_COLLAPSING ? (
     <details>
       <summary>{uses} monitors and channels</summary>
       {list}

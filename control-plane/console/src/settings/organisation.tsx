@@ -1,4 +1,4 @@
-// The organisation's name and 2FA policy.
+// Forms for changing the organisation's name and 2FA policy.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api/client";

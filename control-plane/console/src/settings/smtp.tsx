@@ -1,4 +1,4 @@
-// The SMTP server that sends the organisation's email.
+// Forms for configuring and testing the SMTP server that sends the organisation's email.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
@@ -17,7 +17,7 @@ import { SelectField, TextField } from "../parts/inputs";
 import { Card, Nothing } from "../parts/page";
 import { did } from "../parts/undo";
 
-const SECURITY_NAMES: Record<SmtpSecurity, string> = {
+const SECURITY_MODE_LABELS: Record<SmtpSecurity, string> = {
   starttls: "STARTTLS",
   tls: "TLS (SSL)",
   none: "None",
@@ -79,7 +79,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
     from,
   };
 
-  const keepsPassword =
+  const keepsSavedPassword =
     host === saved.host && settings.port === saved.port && username === saved.username;
 
   const save = async (): Promise<void> => {
@@ -131,7 +131,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
                 name="security"
                 problems={problems}
                 options={smtpSecurityValues}
-                optionLabels={SECURITY_NAMES}
+                optionLabels={SECURITY_MODE_LABELS}
                 value={security}
                 change={setSecurity}
               />
@@ -160,7 +160,7 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
                 <input
                   type="password"
                   autocomplete="new-password"
-                  placeholder={keepsPassword ? "Unchanged" : ""}
+                  placeholder={keepsSavedPassword ? "Unchanged" : ""}
                   value={password}
                   onInput={(event) => setPassword(event.currentTarget.value)}
                 />

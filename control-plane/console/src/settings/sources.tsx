@@ -1,4 +1,5 @@
-// Configuration sources, which own the resources that are managed as code.
+// Lists and renames configuration sources. A source is the name under which `hyperverge apply` or
+// an import manages a set of resources.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api/client";

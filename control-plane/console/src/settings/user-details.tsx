@@ -1,4 +1,4 @@
-// Admin actions for a user's account, and the access that removing the user would revoke.
+// Lets an admin manage a user's account, and lists what removing the user would revoke.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";

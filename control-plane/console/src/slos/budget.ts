@@ -3,7 +3,7 @@ import type { ErrorBudget, Objective } from "../api/types";
 import { milliseconds, span } from "../time";
 import type { State } from "../words";
 
-/** An unknown budget counts as zero, which sorts between missed and met SLOs. */
+/** An SLO without a calculated budget counts as zero, so it sorts between missed and met SLOs. */
 const remainingBudget = ({ state }: Objective): number => state?.budget.left ?? 0;
 
 export const compareByBudget = (a: Objective, b: Objective): number =>
@@ -27,14 +27,14 @@ export function budgetBadge({ state, target }: Objective): [State, string] {
 }
 
 /**
- * If data covers less than this fraction of the window, the description states the measured time,
- * because gaps shrink the budget.
+ * If less than this fraction of the SLO window has data, the description says how much time was
+ * measured, because only that time counts towards the error budget.
  */
-const FULL_COVERAGE_THRESHOLD = 0.99;
+const FULL_DATA_COVERAGE_RATIO = 0.99;
 
 function describeWindow(window: Objective["window"], measuredMs: number): string {
   if (window === "month") return "this month";
-  const hasGaps = measuredMs < FULL_COVERAGE_THRESHOLD * milliseconds(window);
+  const hasGaps = measuredMs < FULL_DATA_COVERAGE_RATIO * milliseconds(window);
   return hasGaps ? `in the ${span(measuredMs)} with data` : "in this window";
 }
 
@@ -46,19 +46,19 @@ export function describeBudget({ state, target, latency, window }: Objective): s
   const usedMs = bad_seconds * 1000;
   const allowedMs = allowed_seconds * 1000;
   const measuredMs = (bad_seconds + good_seconds) * 1000;
-  const violation = latency ? "downtime or slow responses" : "downtime";
+  const violationLabel = latency ? "downtime or slow responses" : "downtime";
   const period = describeWindow(window, measuredMs);
   const exhaustedNote = status === "missed" ? " The error budget is exhausted." : "";
-  const allowance = `The ${target}% target allows ${span(allowedMs)} of ${violation} ${period}.`;
-  return `${allowance} Used: ${usedMs > 0 ? span(usedMs) : "none"}.${exhaustedNote}`;
+  const allowanceText = `The ${target}% target allows ${span(allowedMs)} of ${violationLabel} ${period}.`;
+  return `${allowanceText} Used: ${usedMs > 0 ? span(usedMs) : "none"}.${exhaustedNote}`;
 }
 
 /**
  * Formats a ratio as a percentage with up to four decimals. The API has already rounded it down.
  */
-export const exactPercent = (ratio: ErrorBudget["achieved"]): string =>
+export const formatExactPercent = (ratio: ErrorBudget["achieved"]): string =>
   typeof ratio === "number" ? `${Number((ratio * 100).toFixed(4))}%` : "–";
 
 /** Parses `99.9`, `99,9` or `99.9 %`. Returns NaN if the text is invalid. */
-export const parseTarget = (text: string): number =>
+export const parseTargetPercent = (text: string): number =>
   Number(text.replace(",", ".").replace(/%\s*$/, "").trim() || Number.NaN);

@@ -8,7 +8,7 @@ import { Form } from "../parts/form";
 import { CheckboxField, LOCAL_ZONE, SelectField, TextField, TimeZoneField } from "../parts/inputs";
 import { ChannelPicker } from "../parts/resource-pickers";
 import { ManagedAsCodeNotice } from "../settings/sources";
-import { parseTarget } from "./budget";
+import { parseTargetPercent } from "./budget";
 import { SelectionFields } from "../parts/monitor-selection";
 
 const INLINE_ERROR_FIELDS = [
@@ -52,7 +52,7 @@ export function ObjectiveForm({ existing, close }: ObjectiveFormProps): JSX.Elem
       ...draft,
       title: draft.title.trim() || undefined,
       // Send invalid input as 0, so that the API's error explains the valid range.
-      target: parseTarget(draft.target) || 0,
+      target: parseTargetPercent(draft.target) || 0,
       latency: draft.latency.trim() || undefined,
       window: isCalendarMonth ? "month" : draft.window,
       time_zone: (isCalendarMonth && draft.time_zone.trim()) || undefined,

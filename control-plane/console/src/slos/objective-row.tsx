@@ -8,7 +8,7 @@ import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { href } from "../routes";
 import { duration, milliseconds, percent, plural, span } from "../time";
-import { budgetBadge, describeBudget, exactPercent } from "./budget";
+import { budgetBadge, describeBudget, formatExactPercent } from "./budget";
 import { BudgetCurve } from "./budget-curve";
 import { ObjectiveForm } from "./objective-form";
 import { describeSelection } from "../parts/monitor-selection";
@@ -63,8 +63,8 @@ function BudgetStats({ state }: { state: ObjectiveState }): JSX.Element {
         <div>
           <dt>Achieved</dt>
           <dd>
-            <b>{exactPercent(achieved)}</b>{" "}
-            {measured !== achieved && <small>measured {exactPercent(measured)}</small>}
+            <b>{formatExactPercent(achieved)}</b>{" "}
+            {measured !== achieved && <small>measured {formatExactPercent(measured)}</small>}
             {unknown_seconds >= 1 && <small>{span(unknown_seconds * 1000)} without data</small>}
           </dd>
         </div>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { StatusPage } from "../api/types";
-import { LOGO_TYPES, readLogo } from "./logo";
+import { LOGO_MIME_TYPES, readLogo } from "./logo";
 import type { UpdateDraft } from "../parts/use-draft";
 import { Field, type Problems } from "../parts/form";
 import { TextField } from "../parts/inputs";
@@ -50,7 +50,7 @@ export function AppearanceFields({ value, change, problems }: AppearanceFieldsPr
           >
             <input
               type="file"
-              accept={LOGO_TYPES}
+              accept={LOGO_MIME_TYPES}
               onChange={(event) => handleLogoUpload(event.currentTarget)}
             />
           </Field>

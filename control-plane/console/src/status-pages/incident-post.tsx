@@ -1,4 +1,4 @@
-// The status page posts about an incident.
+// Shows the status page posts about an incident.
 import type { JSX } from "preact";
 import { useAll } from "../api/load";
 import type { Incident } from "../api/types";

@@ -1,12 +1,12 @@
 // Converts an uploaded image into a status page logo.
 const MAX_FILE_BYTES = 20 * 1024 * 1024;
 /** The API's limit of 64 KiB, after Base64 encoding. */
-const MAX_URL_LENGTH = 87_380;
+const MAX_DATA_URL_LENGTH = 87_380;
 /** The logo's display size on a status page, in CSS pixels. */
-const LOGO_SIZE = { width: 200, height: 44 };
+const LOGO_SIZE_PX = { width: 200, height: 44 };
 const PIXEL_RATIOS = [3, 2, 1];
 
-export const LOGO_TYPES = "image/png,image/jpeg,image/gif,image/webp,image/svg+xml";
+export const LOGO_MIME_TYPES = "image/png,image/jpeg,image/gif,image/webp,image/svg+xml";
 
 const readAsDataUrl = (file: File): Promise<string> =>
   new Promise((resolve, reject) => {
@@ -18,7 +18,7 @@ const readAsDataUrl = (file: File): Promise<string> =>
 
 function resizeToDataUrl(image: HTMLImageElement, pixelRatio: number): string {
   const scale =
-    pixelRatio * Math.min(LOGO_SIZE.width / image.width, LOGO_SIZE.height / image.height);
+    pixelRatio * Math.min(LOGO_SIZE_PX.width / image.width, LOGO_SIZE_PX.height / image.height);
   const canvas = Object.assign(document.createElement("canvas"), {
     width: Math.ceil(image.width * scale),
     height: Math.ceil(image.height * scale),
@@ -37,13 +37,13 @@ export async function readLogo(file: File): Promise<string> {
 
   const image = Object.assign(new Image(), { src: await readAsDataUrl(file) });
   await image.decode().catch(() => Promise.reject(new Error(`${file.name} is not an image.`)));
-  if (image.src.length <= MAX_URL_LENGTH && LOGO_TYPES.split(",").includes(file.type)) {
+  if (image.src.length <= MAX_DATA_URL_LENGTH && LOGO_MIME_TYPES.split(",").includes(file.type)) {
     return image.src;
   }
 
   return (
     PIXEL_RATIOS.map((pixelRatio) => resizeToDataUrl(image, pixelRatio)).find(
-      (url) => url.length <= MAX_URL_LENGTH,
+      (url) => url.length <= MAX_DATA_URL_LENGTH,
     ) ?? image.src
   );
 }

@@ -6,7 +6,7 @@ import {
   IMPACTS,
   type Impact,
   STATES_BY_KIND,
-  type DisplayState,
+  type PostDisplayState,
   pageComponents,
   impactAfter,
   stateNames,
@@ -22,8 +22,8 @@ export interface PostDetails {
   to: string;
 }
 
-export interface UpdateContent {
-  state: DisplayState;
+export interface PostUpdateContent {
+  state: PostDisplayState;
   impact?: Impact | null;
   text: string;
 }
@@ -90,13 +90,13 @@ export function PostDetailsFields({
 }
 
 /** `pathPrefix`, such as `updates[0].`, maps the API's validation errors to these fields. */
-export const UpdateFields = ({
+export const PostUpdateFields = ({
   kind,
   pathPrefix = "",
   value,
   change,
   problems,
-}: FieldsProps<UpdateContent> & { pathPrefix?: string }): JSX.Element => (
+}: FieldsProps<PostUpdateContent> & { pathPrefix?: string }): JSX.Element => (
   <div class="post-news">
     <SelectField
       label="Status"

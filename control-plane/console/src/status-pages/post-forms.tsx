@@ -18,8 +18,8 @@ import { Form, Tabs } from "../parts/form";
 import { SelectField, TimeField } from "../parts/inputs";
 import { FieldList } from "../parts/field-list";
 import {
-  type UpdateContent,
-  UpdateFields,
+  type PostUpdateContent,
+  PostUpdateFields,
   type PostDetails,
   PostDetailsFields,
 } from "./post-fields";
@@ -49,7 +49,7 @@ function affectedComponents(page?: StatusPage, incident?: Incident): string[] {
 
 function defaultsForKind(kind: PostKind): {
   kind: PostKind;
-  state: UpdateContent["state"];
+  state: PostUpdateContent["state"];
   from: string;
   to: string;
 } {
@@ -69,28 +69,28 @@ interface NewPostFormProps {
 }
 
 export function NewPostForm({ pages, incident, onDone }: NewPostFormProps): JSX.Element {
-  const [draft, change] = useDraft<PostDetails & UpdateContent & { kind: PostKind; page: string }>(
-    () => {
-      const page =
-        pages.find((candidate) => affectedComponents(candidate, incident).length > 0) ?? pages[0];
-      const parts = affectedComponents(page, incident);
-      const defaults = defaultsForKind("incident");
-      if (incident) defaults.from = toDateTimeLocal(incident.started_at);
-      if (incident?.end?.kind === "recovered") defaults.state = "over";
+  const [draft, change] = useDraft<
+    PostDetails & PostUpdateContent & { kind: PostKind; page: string }
+  >(() => {
+    const page =
+      pages.find((candidate) => affectedComponents(candidate, incident).length > 0) ?? pages[0];
+    const parts = affectedComponents(page, incident);
+    const defaults = defaultsForKind("incident");
+    if (incident) defaults.from = toDateTimeLocal(incident.started_at);
+    if (incident?.end?.kind === "recovered") defaults.state = "over";
 
-      const impact: UpdateContent["impact"] =
-        incident?.verdict === "degraded" ? "degraded" : "disrupted";
+    const impact: PostUpdateContent["impact"] =
+      incident?.verdict === "degraded" ? "degraded" : "disrupted";
 
-      return {
-        ...defaults,
-        impact,
-        page: page?.name ?? "",
-        parts,
-        title: parts.length > 0 ? `Issues with ${parts.join(", ")}` : "",
-        text: "",
-      };
-    },
-  );
+    return {
+      ...defaults,
+      impact,
+      page: page?.name ?? "",
+      parts,
+      title: parts.length > 0 ? `Issues with ${parts.join(", ")}` : "",
+      text: "",
+    };
+  });
 
   const { page, kind, title, parts, state, text } = draft;
 
@@ -154,7 +154,7 @@ export function NewPostForm({ pages, incident, onDone }: NewPostFormProps): JSX.
             change={change}
             problems={problems}
           />
-          <UpdateFields
+          <PostUpdateFields
             kind={kind}
             pathPrefix="updates[0]."
             value={draft}
@@ -169,12 +169,13 @@ export function NewPostForm({ pages, incident, onDone }: NewPostFormProps): JSX.
 
 interface NewUpdateFormProps {
   post: StatusPost;
-  initial?: Partial<UpdateContent>;
+  initial?: Partial<PostUpdateContent>;
   onDone: () => void;
 }
 
 export function NewUpdateForm({ post, initial = {}, onDone }: NewUpdateFormProps): JSX.Element {
-  // Untouched fields follow the latest version of the post, which another user may update.
+  // Only the user's edits are stored, so that other fields stay current if someone updates the
+  // post.
   const [edits, change] = useDraft(() => initial);
   const update = {
     state: edits.state ?? currentPostState(post, now()),
@@ -193,7 +194,7 @@ export function NewUpdateForm({ post, initial = {}, onDone }: NewUpdateFormProps
   return (
     <Form send={handleSubmit} submit="Post" cancel={onDone} shown={["state", "text"]}>
       {(problems) => (
-        <UpdateFields kind={post.kind} value={update} change={change} problems={problems} />
+        <PostUpdateFields kind={post.kind} value={update} change={change} problems={problems} />
       )}
     </Form>
   );
@@ -214,7 +215,7 @@ export function EditPostForm({ post, page, onDone }: EditPostFormProps): JSX.Ele
     to: post.ends_at ? toDateTimeLocal(post.ends_at) : "",
   }));
 
-  const [updates, setUpdates] = useState<(UpdateContent & { at: string; time: string })[]>(() =>
+  const [updates, setUpdates] = useState<(PostUpdateContent & { at: string; time: string })[]>(() =>
     post.updates.map((update) => ({
       at: update.at,
       time: toDateTimeLocal(update.at),
@@ -278,7 +279,7 @@ export function EditPostForm({ post, page, onDone }: EditPostFormProps): JSX.Ele
                   value={update.time}
                   change={(time) => changeUpdate({ time })}
                 />
-                <UpdateFields
+                <PostUpdateFields
                   kind={kind}
                   pathPrefix={`updates[${index}].`}
                   value={{ ...update, impact: impactAfter(updates.slice(0, index + 1)) }}

@@ -9,9 +9,9 @@ import type {
 } from "../api/types";
 
 /** The API represents `cancelled` as the state `over` with `cancelled: true`. */
-export type DisplayState = PostState | "cancelled";
+export type PostDisplayState = PostState | "cancelled";
 
-const STATE_NAMES: Record<DisplayState, string> = {
+const POST_STATE_LABELS: Record<PostDisplayState, string> = {
   planned: "Scheduled",
   under_way: "In progress",
   looking: "Investigating",
@@ -21,7 +21,7 @@ const STATE_NAMES: Record<DisplayState, string> = {
   cancelled: "Cancelled",
 };
 
-export const STATES_BY_KIND: Record<PostKind, [DisplayState, ...DisplayState[]]> = {
+export const STATES_BY_KIND: Record<PostKind, [PostDisplayState, ...PostDisplayState[]]> = {
   incident: ["looking", "found", "watching", "over"],
   maintenance: ["planned", "under_way", "over", "cancelled"],
 };
@@ -32,17 +32,17 @@ export const toDisplayState = ({
 }: {
   state: PostState;
   cancelled?: boolean;
-}): DisplayState => (cancelled ? "cancelled" : state);
+}): PostDisplayState => (cancelled ? "cancelled" : state);
 
-export const toApiState = (state: DisplayState): { state: PostState; cancelled?: boolean } =>
+export const toApiState = (state: PostDisplayState): { state: PostState; cancelled?: boolean } =>
   state === "cancelled" ? { state: "over", cancelled: true } : { state };
 
 /** The state that visitors see at `now`. Scheduled maintenance starts and ends automatically. */
 export function currentPostState(
   { kind, updates, starts_at, ends_at }: StatusPost,
   now: number,
-): DisplayState {
-  const hasReached = (state: DisplayState): boolean =>
+): PostDisplayState {
+  const hasReached = (state: PostDisplayState): boolean =>
     updates.some((update) => toDisplayState(update) === state);
 
   if (hasReached("cancelled")) return "cancelled";
@@ -55,8 +55,8 @@ export function currentPostState(
 export const pageComponents = (page?: StatusPage): StatusPagePart[] =>
   page ? [...page.parts, ...page.groups.flatMap((group) => group.parts)] : [];
 
-export const stateNames = (kind: PostKind): Record<DisplayState, string> =>
-  kind === "maintenance" ? { ...STATE_NAMES, over: "Completed" } : STATE_NAMES;
+export const stateNames = (kind: PostKind): Record<PostDisplayState, string> =>
+  kind === "maintenance" ? { ...POST_STATE_LABELS, over: "Completed" } : POST_STATE_LABELS;
 
 export type Impact = NonNullable<StatusUpdate["impact"]>;
 

@@ -1,4 +1,5 @@
-// API coverage exceptions for SLOs, report schedules and corrections. See coverage.test.mjs.
+// Lists the API operations for SLOs, report schedules and corrections that the console doesn't
+// call. coverage.test.mjs reads these exceptions.
 const SAME_FIELDS_AS_LIST_ENDPOINT = { reason: "The list has the same fields." };
 const CONSOLE_USES_PUT = { reason: "The form sends all fields with PUT." };
 

@@ -1,4 +1,5 @@
-// API coverage exceptions for status pages, maintenance and silences. See coverage.test.mjs.
+// Lists exceptions to coverage.test.mjs, which checks that the console supports the whole API. This
+// file covers status pages, maintenance windows and silences.
 const SAME_FIELDS_AS_LIST_ENDPOINT = { reason: "The list has the same fields." };
 const CONSOLE_USES_PATCH = { reason: "The forms use PATCH." };
 

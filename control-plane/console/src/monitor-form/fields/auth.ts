@@ -7,7 +7,7 @@ const loginFields = (scheme: string): FieldDefinition[] => [
   { path: `${scheme}.password`, label: "Password", control: "secret", isRequired: true },
 ];
 
-const FIELDS_BY_SCHEME: Record<string, FieldDefinition[]> = {
+const FIELDS_BY_AUTH_SCHEME: Record<string, FieldDefinition[]> = {
   bearer: [
     {
       path: "bearer",
@@ -48,7 +48,7 @@ const FIELDS_BY_SCHEME: Record<string, FieldDefinition[]> = {
   ],
 };
 
-const SCHEME_LABELS = {
+const AUTH_SCHEME_LABELS = {
   bearer: "Bearer",
   basic: "Basic",
   oauth2: "OAuth 2",
@@ -57,7 +57,7 @@ const SCHEME_LABELS = {
 };
 
 const emptyCredentials = (scheme: unknown): unknown =>
-  FIELDS_BY_SCHEME[String(scheme)]
+  FIELDS_BY_AUTH_SCHEME[String(scheme)]
     ?.filter(({ isRequired }) => isRequired)
     .reduce((auth, { path }) => withValue(auth, path, ""), {});
 
@@ -71,12 +71,12 @@ export function authFields(path: string, noAuthLabel: string): FieldDefinition[]
       control: "select",
       choices: [
         [undefined, noAuthLabel],
-        ...toChoices(Object.keys(FIELDS_BY_SCHEME), SCHEME_LABELS),
+        ...toChoices(Object.keys(FIELDS_BY_AUTH_SCHEME), AUTH_SCHEME_LABELS),
       ],
       get: getScheme,
       set: (values, scheme) => withValue(values, path, emptyCredentials(scheme)),
     },
-    ...Object.entries(FIELDS_BY_SCHEME).flatMap(([scheme, fields]) =>
+    ...Object.entries(FIELDS_BY_AUTH_SCHEME).flatMap(([scheme, fields]) =>
       fields.map((field) => ({
         ...field,
         path: `${path}.${field.path}`,

@@ -4,7 +4,7 @@ import {
   type FieldDefinition,
   type MonitorDraft,
   toChoices,
-  forKinds,
+  restrictToKinds,
   valueAt,
   withValue,
 } from "../field";
@@ -17,10 +17,10 @@ function usesTls({ kind = "http", tcp, tls, dns, login, grpc }: MonitorDraft): b
   return kind === "tls" || HTTP_KINDS.includes(kind) || (login?.security ?? "none") !== "none";
 }
 
-export const onlyWithTls = (fields: FieldDefinition[]): FieldDefinition[] =>
-  forKinds(TLS_KINDS, fields).map((field) => ({ ...field, isVisible: usesTls }));
+export const showOnlyWithTls = (fields: FieldDefinition[]): FieldDefinition[] =>
+  restrictToKinds(TLS_KINDS, fields).map((field) => ({ ...field, isVisible: usesTls }));
 
-export const TLS_FIELDS: FieldDefinition[] = onlyWithTls([
+export const TLS_FIELDS: FieldDefinition[] = showOnlyWithTls([
   {
     // HTTP monitors store this as `http.verify`, because older agents don't support `tls.verify`.
     path: "tls.verify",
@@ -65,7 +65,7 @@ export const TLS_FIELDS: FieldDefinition[] = onlyWithTls([
   { path: "tls.key", label: "Client private key (PEM)", control: "key" },
 ]);
 
-export const NETWORK_FIELDS: FieldDefinition[] = forKinds(PROBE_KINDS, [
+export const NETWORK_FIELDS: FieldDefinition[] = restrictToKinds(PROBE_KINDS, [
   {
     path: "network.family",
     label: "IP version",

@@ -1,19 +1,19 @@
 // Fields for assertions and thresholds on the response.
 import { type Aspect, type Kind, aspectValues } from "../../api/types";
-import { type FieldDefinition, toChoices, forKinds } from "../field";
-import { onlyWithTls } from "./connection";
-import { PROBE_KINDS, EXAMPLES, TLS_KINDS } from "./kinds";
+import { type FieldDefinition, toChoices, restrictToKinds } from "../field";
+import { showOnlyWithTls } from "./connection";
+import { PROBE_KINDS, EXAMPLES_BY_KIND, TLS_KINDS } from "./kinds";
 
 export const EXAMPLE_SCHEMA = { required: ["id"] };
 
-const KINDS_BY_ASPECT: Record<Aspect, Kind[]> = {
+const KINDS_BY_COMPARED_PROPERTY: Record<Aspect, Kind[]> = {
   answers: ["dns"],
   certificate: TLS_KINDS,
   body: ["http"],
   http_version: ["http"],
 };
 
-/** Returns one field per check type, because each type has its own example. */
+/** Returns a copy of the field for each check type, with an example assertion for that type. */
 const assertionFields = (
   field: Pick<FieldDefinition, "path" | "label" | "hint">,
 ): FieldDefinition[] =>
@@ -21,10 +21,10 @@ const assertionFields = (
     ...field,
     kinds: [kind],
     control: "rows",
-    example: [EXAMPLES[kind].assertion],
+    example: [EXAMPLES_BY_KIND[kind].assertion],
   }));
 
-export const SUCCESS_FIELDS: FieldDefinition[] = [
+export const SUCCESS_CRITERIA_FIELDS: FieldDefinition[] = [
   {
     path: "expect.status",
     label: "Accepted status codes",
@@ -42,7 +42,7 @@ export const SUCCESS_FIELDS: FieldDefinition[] = [
     example: 50,
   },
   { path: "expect.jitter", label: "Maximum jitter", kinds: ["icmp"], example: "50ms" },
-  ...forKinds(
+  ...restrictToKinds(
     ["dns"],
     [
       {
@@ -98,9 +98,9 @@ export const SUCCESS_FIELDS: FieldDefinition[] = [
   ...assertionFields({ path: "assert", label: "Assertion" }),
 ];
 
-export const DEGRADED_FIELDS: FieldDefinition[] = [
+export const DEGRADED_THRESHOLD_FIELDS: FieldDefinition[] = [
   { path: "warn.latency", label: "Response time above", kinds: PROBE_KINDS, example: "500ms" },
-  ...onlyWithTls([
+  ...showOnlyWithTls([
     {
       path: "warn.certificate_share",
       label: "Certificate lifetime left below (%)",
@@ -140,7 +140,7 @@ export const DEGRADED_FIELDS: FieldDefinition[] = [
 ];
 
 export const ADVANCED_ASSERTION_FIELDS: FieldDefinition[] = [
-  ...forKinds(
+  ...restrictToKinds(
     ["http"],
     [
       {
@@ -189,7 +189,7 @@ export const ADVANCED_ASSERTION_FIELDS: FieldDefinition[] = [
       },
     ],
   ),
-  ...forKinds(
+  ...restrictToKinds(
     ["dns"],
     [
       { path: "expect.ttl", label: "Minimum TTL", example: "1m" },
@@ -218,7 +218,7 @@ export const ADVANCED_ASSERTION_FIELDS: FieldDefinition[] = [
       kinds: [kind],
       control: "multiselect",
       choices: toChoices(
-        aspectValues.filter((aspect) => KINDS_BY_ASPECT[aspect].includes(kind)),
+        aspectValues.filter((aspect) => KINDS_BY_COMPARED_PROPERTY[aspect].includes(kind)),
         { http_version: "HTTP version" },
       ),
     }),
@@ -231,7 +231,7 @@ export const ADVANCED_ASSERTION_FIELDS: FieldDefinition[] = [
   },
 ];
 
-export const CERTIFICATE_EXPIRY_FIELDS: FieldDefinition[] = onlyWithTls([
+export const CERTIFICATE_EXPIRY_FIELDS: FieldDefinition[] = showOnlyWithTls([
   {
     path: "expect.certificate_days",
     label: "Down threshold (days left)",

@@ -9,7 +9,7 @@ import {
   getFieldValue,
   appliesToKind,
   hasCustomValue,
-  forKinds,
+  restrictToKinds,
   setFieldValue,
   withValue,
 } from "../field";
@@ -17,13 +17,13 @@ import { suggestedName, normaliseTarget, withScheme } from "../normalise";
 import { authFields } from "./auth";
 import { NETWORK_FIELDS, TLS_FIELDS } from "./connection";
 import {
-  DEGRADED_FIELDS,
+  DEGRADED_THRESHOLD_FIELDS,
   CERTIFICATE_EXPIRY_FIELDS,
   MEASUREMENT_FIELDS,
   ADVANCED_ASSERTION_FIELDS,
-  SUCCESS_FIELDS,
+  SUCCESS_CRITERIA_FIELDS,
 } from "./expect";
-import { PROBE_KINDS, EXAMPLES, HTTP_KINDS } from "./kinds";
+import { PROBE_KINDS, EXAMPLES_BY_KIND, HTTP_KINDS } from "./kinds";
 import { POLICY_SECTION, REGIONS_SECTION } from "./policy";
 import {
   GRAPHQL_FIELDS,
@@ -34,7 +34,8 @@ import {
 import { FLOW_STEPS_FIELD } from "./steps";
 
 /**
- * Domain registries are rate limited and cron jobs run infrequently, so both default to an hour.
+ * Domain and heartbeat monitors default to an hour, because domain registries are rate limited and
+ * cron jobs run infrequently.
  */
 export const defaultInterval = (kind: unknown): string =>
   kind === "domain" || kind === "heartbeat" ? "1h" : "30s";
@@ -78,7 +79,7 @@ const GENERAL_FIELDS: FieldDefinition[] = [
       path: "target",
       label: "Target",
       kinds: [kind],
-      example: EXAMPLES[kind].target,
+      example: EXAMPLES_BY_KIND[kind].target,
       isWide: true,
       isRequired: true,
       normalise: (text) => normaliseTarget(kind, text.trim()),
@@ -158,12 +159,12 @@ export const SECTIONS: FormSection[] = [
   {
     title: "Authentication",
     isCollapsible: true,
-    fields: forKinds(HTTP_KINDS, authFields("http.auth", "None")),
+    fields: restrictToKinds(HTTP_KINDS, authFields("http.auth", "None")),
   },
   { title: "GraphQL", isCollapsible: true, fields: GRAPHQL_FIELDS },
   { title: "Heartbeat schedule", fields: HEARTBEAT_FIELDS },
-  { title: "Success criteria", fields: SUCCESS_FIELDS },
-  { title: "Degraded thresholds", fields: DEGRADED_FIELDS },
+  { title: "Success criteria", fields: SUCCESS_CRITERIA_FIELDS },
+  { title: "Degraded thresholds", fields: DEGRADED_THRESHOLD_FIELDS },
   REGIONS_SECTION,
   { title: "Notifications", fields: NOTIFICATION_FIELDS },
   { title: "Advanced request options", isCollapsible: true, fields: ADVANCED_REQUEST_FIELDS },
@@ -172,7 +173,7 @@ export const SECTIONS: FormSection[] = [
   { title: "TLS and mTLS", isCollapsible: true, fields: TLS_FIELDS },
   { title: "Certificate expiry", isCollapsible: true, fields: CERTIFICATE_EXPIRY_FIELDS },
   { title: "Network", isCollapsible: true, fields: NETWORK_FIELDS },
-  { title: "Tracing", isCollapsible: true, fields: forKinds(HTTP_KINDS, TRACING_FIELDS) },
+  { title: "Tracing", isCollapsible: true, fields: restrictToKinds(HTTP_KINDS, TRACING_FIELDS) },
   POLICY_SECTION,
   { title: "Dependencies and runbook", isCollapsible: true, fields: OPERATIONAL_FIELDS },
 ];

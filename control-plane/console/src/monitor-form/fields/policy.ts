@@ -5,7 +5,7 @@ import {
   type FormSection,
   toChoices,
   isObject,
-  forKinds,
+  restrictToKinds,
   valueAt,
   withValue,
 } from "../field";
@@ -25,7 +25,7 @@ const usesFailureRate = (spec: FormValues): boolean =>
 
 export const REGIONS_SECTION: FormSection = {
   title: "Regions and retries",
-  fields: forKinds(PROBE_KINDS, [
+  fields: restrictToKinds(PROBE_KINDS, [
     { path: "regions", label: "Regions", control: "regions", defaultValue: ["*"] },
     {
       path: "policy.fail_after",
@@ -66,7 +66,7 @@ export const POLICY_SECTION: FormSection = {
       example: "2m",
       hint: "No alert is sent for shorter outages.",
     },
-    ...forKinds(PROBE_KINDS, [
+    ...restrictToKinds(PROBE_KINDS, [
       {
         path: "policy.recover_after",
         label: "Consecutive successes to recover",
@@ -89,7 +89,7 @@ export const POLICY_SECTION: FormSection = {
     },
     { path: "policy.flap.within", label: "Flap detection window", defaultValue: "30m" },
     { path: "policy.flap.settle", label: "Stable period to end flapping", defaultValue: "10m" },
-    ...forKinds(PROBE_KINDS, [
+    ...restrictToKinds(PROBE_KINDS, [
       {
         path: "policy.confirm",
         label: "Confirm failures with extra checks",

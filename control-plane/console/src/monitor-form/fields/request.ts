@@ -14,7 +14,7 @@ import {
   type FieldDefinition,
   type FormValues,
   toChoices,
-  forKinds,
+  restrictToKinds,
   valueAt,
   withValue,
 } from "../field";
@@ -35,7 +35,7 @@ const securityField = (kinds: Kind[], unsupportedMode?: Security): FieldDefiniti
 });
 
 export const REQUEST_FIELDS: FieldDefinition[] = [
-  ...forKinds(
+  ...restrictToKinds(
     ["http"],
     [
       {
@@ -71,7 +71,7 @@ export const REQUEST_FIELDS: FieldDefinition[] = [
     choices: [[undefined, "none"], ...toChoices(startTlsValues)],
   },
   TCP_STEPS_FIELD,
-  ...forKinds(
+  ...restrictToKinds(
     ["dns"],
     [
       {
@@ -97,7 +97,7 @@ export const REQUEST_FIELDS: FieldDefinition[] = [
   securityField(["postgres", "mysql"], "tls"),
   securityField(["redis"], "starttls"),
   { path: "login.database", label: "Database", kinds: ["postgres", "mysql"] },
-  ...forKinds(
+  ...restrictToKinds(
     ["websocket"],
     [
       {
@@ -116,7 +116,7 @@ export const REQUEST_FIELDS: FieldDefinition[] = [
       },
     ],
   ),
-  ...forKinds(
+  ...restrictToKinds(
     ["grpc"],
     [
       { path: "grpc.service", label: "Service", example: "shop.Checkout" },
@@ -161,7 +161,7 @@ function withGraphql(spec: FormValues, field: string, value: unknown): FormValue
   );
 }
 
-export const GRAPHQL_FIELDS: FieldDefinition[] = forKinds(
+export const GRAPHQL_FIELDS: FieldDefinition[] = restrictToKinds(
   ["http"],
   [
     {
@@ -198,7 +198,7 @@ export const ADVANCED_REQUEST_FIELDS: FieldDefinition[] = [
     isWide: true,
     normalise: withScheme,
   },
-  ...forKinds(
+  ...restrictToKinds(
     ["http"],
     [
       { path: "http.redirects", label: "Maximum redirects", control: "number", defaultValue: 5 },
@@ -240,7 +240,7 @@ export const ADVANCED_REQUEST_FIELDS: FieldDefinition[] = [
       },
     ],
   ),
-  ...forKinds(
+  ...restrictToKinds(
     ["icmp"],
     [
       { path: "icmp.packets", label: "Packets", control: "number", defaultValue: 3 },
@@ -267,7 +267,7 @@ export const ADVANCED_REQUEST_FIELDS: FieldDefinition[] = [
   },
 ];
 
-export const HEARTBEAT_FIELDS: FieldDefinition[] = forKinds(
+export const HEARTBEAT_FIELDS: FieldDefinition[] = restrictToKinds(
   ["heartbeat"],
   [
     { path: "heartbeat.cron", label: "Cron expression", example: "0 3 * * *" },

@@ -1,4 +1,5 @@
-// Fields for the steps of flow and TCP monitors. Each step is edited as the object `{ step }`.
+// Defines the fields for the steps of flow and TCP monitors. The editor wraps each step in an
+// object, `{ step }`, so every field path starts with `step`.
 import { methodValues } from "../../api/types";
 import {
   type FieldDefinition,
