@@ -1,4 +1,4 @@
-"""Renders the chart for the tests. scripts/campaigns/kubernetes runs them."""
+"""Renders the Helm chart for the chart tests, which scripts/campaigns/kubernetes runs."""
 
 import os
 import re
@@ -7,12 +7,12 @@ from pathlib import Path
 
 import yaml
 
-ROOT = Path(__file__).resolve().parents[3]
-CHART = ROOT / "deploy/helm/hyperverge"
-CONTROL_PLANE = "StatefulSet/hv-control-plane"
+REPOSITORY_ROOT = Path(__file__).resolve().parents[3]
+CHART_DIR = REPOSITORY_ROOT / "deploy/helm/hyperverge"
+CONTROL_PLANE_STATEFUL_SET = "StatefulSet/hv-control-plane"
 
 
-def helm_template(values, chart=CHART, options=()):
+def run_helm_template(values, chart=CHART_DIR, options=()):
     command = [
         os.environ.get("HELM", "helm"),
         "template",
@@ -27,9 +27,9 @@ def helm_template(values, chart=CHART, options=()):
     return subprocess.run(command, input=values, text=True, capture_output=True, check=False)
 
 
-def render(values, chart=CHART, options=()):
+def render_chart(values, chart=CHART_DIR, options=()):
     """Renders the chart, and returns the Kubernetes objects keyed by `Kind/name`."""
-    result = helm_template(values, chart, options)
+    result = run_helm_template(values, chart, options)
     assert result.returncode == 0, f"{values}\n{result.stderr}"
     return {
         f"{item['kind']}/{item['metadata']['name']}": item
@@ -42,7 +42,7 @@ def pod_spec(workload):
     return workload["spec"]["template"]["spec"]
 
 
-def containers(workload):
+def all_containers(workload):
     return pod_spec(workload).get("initContainers", []) + pod_spec(workload)["containers"]
 
 
@@ -56,11 +56,11 @@ def env_vars(container):
     return variables
 
 
-def documented_values():
+def read_documented_helm_values():
     """Returns every example values file in the documentation."""
-    docs_text = (ROOT / "docs/operations/kubernetes.md").read_text() + (
-        CHART / "README.md"
+    docs_text = (REPOSITORY_ROOT / "docs/operations/kubernetes.md").read_text() + (
+        CHART_DIR / "README.md"
     ).read_text()
-    guide = (ROOT / "docs/guides/discovery.md").read_text()
+    guide = (REPOSITORY_ROOT / "docs/guides/discovery.md").read_text()
     discovery_examples = re.findall(r"```yaml\n(# values.yaml.*?)```", guide, re.DOTALL)
     return re.findall(r"```yaml\n(.*?)```", docs_text, re.DOTALL) + discovery_examples

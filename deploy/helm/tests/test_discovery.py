@@ -3,14 +3,14 @@
 import unittest
 
 import yaml
-from chart import containers, env_vars, pod_spec, render
-from test_network import allowed_peers, ip_block
+from chart import all_containers, env_vars, pod_spec, render_chart
+from test_network import allowed_peers, ip_block_yaml
 
 DISCOVERY_DEPLOYMENT = "Deployment/hv-discovery"
 
 
 def render_with_discovery(discovery="", values=""):
-    return render(
+    return render_chart(
         f"{values}\ndiscovery: {{ enabled: true, source: prod, tokenSecret: api, {discovery} }}"
     )
 
@@ -27,7 +27,7 @@ def rbac_permissions(objects):
 
 class Discovery(unittest.TestCase):
     def test_account_may_only_list_the_chosen_kinds_and_namespaces(self):
-        self.assertEqual(rbac_permissions(render("")), set())
+        self.assertEqual(rbac_permissions(render_chart("")), set())
         self.assertEqual(
             rbac_permissions(render_with_discovery()),
             {(None, kind, "list") for kind in ("ingresses", "httproutes", "gateways", "services")},
@@ -35,7 +35,7 @@ class Discovery(unittest.TestCase):
         objects = render_with_discovery("kinds: [Ingress], namespaces: [shop]")
         self.assertEqual(rbac_permissions(objects), {("shop", "ingresses", "list")})
         self.assertEqual(
-            containers(objects[DISCOVERY_DEPLOYMENT])[0]["args"][4:],
+            all_containers(objects[DISCOVERY_DEPLOYMENT])[0]["args"][4:],
             ["--kind=Ingress", "--namespace=shop"],
         )
 
@@ -70,11 +70,11 @@ class Discovery(unittest.TestCase):
             "HYPERVERGE_TOKEN": {"secretKeyRef": {"name": "api", "key": "token"}},
             "HYPERVERGE_CA_FILE": "/etc/hyperverge-authorities/ca.crt",
         }
-        self.assertEqual(env_vars(containers(objects[DISCOVERY_DEPLOYMENT])[0]), expected)
+        self.assertEqual(env_vars(all_containers(objects[DISCOVERY_DEPLOYMENT])[0]), expected)
 
     def test_restricted_ingress_still_allows_discovery(self):
         objects = render_with_discovery(
-            values=f"networkPolicy: {{ controlPlane: {{ httpFrom: {ip_block(1)} }} }}"
+            values=f"networkPolicy: {{ controlPlane: {{ httpFrom: {ip_block_yaml(1)} }} }}"
         )
         self.assertEqual(
             allowed_peers(objects, "control-plane", "ingress")["TCP http"],

@@ -1,13 +1,13 @@
-"""What the ingress publishes, and what the network policies allow."""
+"""Tests which paths the chart's ingress exposes, and which traffic its network policies allow."""
 
 import unittest
 
-from chart import containers, env_vars, render
+from chart import all_containers, env_vars, render_chart
 
-AGENT_VALUES = "agents: { eu: { tokenSecret: eu } }\n"
+AGENT_HELM_VALUES = "agents: { eu: { tokenSecret: eu } }\n"
 
 
-def ip_block(number):
+def ip_block_yaml(number):
     return f"[{{ ipBlock: {{ cidr: 10.{number}.0.0/16 }} }}]"
 
 
@@ -25,7 +25,7 @@ def allowed_peers(objects, name, direction):
 
 
 def peer_name(peer):
-    """Identifies a peer by the number passed to `ip_block`, or by its component label."""
+    """Identifies a peer by the number passed to `ip_block_yaml`, or by its component label."""
     if "ipBlock" in peer:
         return int(peer["ipBlock"]["cidr"].split(".")[1])
     return peer["podSelector"]["matchLabels"]["app.kubernetes.io/component"]
@@ -37,11 +37,13 @@ class Network(unittest.TestCase):
             ("", "false"),
             ("controlPlane: { ingress: { metrics: true } }", None),
         ):
-            variables = env_vars(containers(render(values)["StatefulSet/hv-control-plane"])[0])
+            variables = env_vars(
+                all_containers(render_chart(values)["StatefulSet/hv-control-plane"])[0]
+            )
             self.assertEqual(variables.get("HYPERVERGE_SERVER__PROXIED_METRICS"), expected)
 
     def test_http_route_has_no_backend_for_metrics(self):
-        objects = render(
+        objects = render_chart(
             "controlPlane: { publicUrl: 'https://a.example', httpRoute: { enabled: true, "
             "parentRefs: [{ name: a }] } }"
         )
@@ -55,30 +57,33 @@ class Network(unittest.TestCase):
         self.assertEqual(route["hostnames"], ["a.example"])
 
     def test_route_has_a_timeout_unless_the_gateway_rejects_it(self):
-        gke = ["--api-versions", "networking.gke.io/v1/GCPBackendPolicy"]
+        gke_options = ["--api-versions", "networking.gke.io/v1/GCPBackendPolicy"]
         for timeout, options, expected in (
             ("null", [], {"request": "15m"}),
             ("gateway", [], None),
-            ("''", gke, None),
-            ("1m30s", gke, {"request": "1m30s"}),
+            ("''", gke_options, None),
+            ("1m30s", gke_options, {"request": "1m30s"}),
         ):
             route = f"{{ enabled: true, parentRefs: [{{ name: a }}], timeout: {timeout} }}"
             values = f"controlPlane: {{ publicUrl: 'https://a.example', httpRoute: {route} }}"
-            rules = render(values, options=options)["HTTPRoute/hv-control-plane"]["spec"]["rules"]
+            objects = render_chart(values, options=options)
+            rules = objects["HTTPRoute/hv-control-plane"]["spec"]["rules"]
             self.assertEqual(rules[-1].get("timeouts"), expected, timeout)
 
     def test_env_replaces_the_listen_address(self):
-        objects = render("controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '[::]:4000' } }")
-        variables = env_vars(containers(objects["StatefulSet/hv-control-plane"])[0])
+        objects = render_chart("controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '[::]:4000' } }")
+        variables = env_vars(all_containers(objects["StatefulSet/hv-control-plane"])[0])
         self.assertEqual(
             variables["HYPERVERGE_SERVER__LISTEN"],
             "[::]:4000",
         )
 
     def test_container_port_follows_the_listen_address(self):
-        objects = render("controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '0.0.0.0:8080' } }")
+        objects = render_chart(
+            "controlPlane: { env: { HYPERVERGE_SERVER__LISTEN: '0.0.0.0:8080' } }"
+        )
         self.assertEqual(
-            containers(objects["StatefulSet/hv-control-plane"])[0]["ports"][0]["containerPort"],
+            all_containers(objects["StatefulSet/hv-control-plane"])[0]["ports"][0]["containerPort"],
             8080,
         )
 
@@ -86,7 +91,7 @@ class Network(unittest.TestCase):
         routing_values = (
             "ingress: { enabled: true }, httpRoute: { enabled: true, parentRefs: [{ name: a }] }"
         )
-        objects = render(
+        objects = render_chart(
             f"controlPlane: {{ publicUrl: 'https://a.example/mon/', {routing_values} }}"
         )
         paths = objects["Ingress/hv-control-plane"]["spec"]["rules"][0]["http"]["paths"]
@@ -98,7 +103,8 @@ class Network(unittest.TestCase):
 
     def test_ping_group_range_covers_the_agent_group(self):
         for has_fixed_ids, group_range in (("true", "65532 65532"), ("false", "0 2147483647")):
-            agent = render(f"{AGENT_VALUES}fixedIds: {has_fixed_ids}")["StatefulSet/hv-agent-eu"]
+            objects = render_chart(f"{AGENT_HELM_VALUES}fixedIds: {has_fixed_ids}")
+            agent = objects["StatefulSet/hv-agent-eu"]
             self.assertEqual(
                 agent["spec"]["template"]["spec"]["securityContext"]["sysctls"][0]["value"],
                 group_range,
@@ -106,8 +112,8 @@ class Network(unittest.TestCase):
 
     def test_ingress_routes_metrics_to_an_empty_service(self):
         for metrics, hidden_paths in (("false", {"/metrics": "hv-nowhere"}), ("true", {})):
-            objects = render(
-                AGENT_VALUES
+            objects = render_chart(
+                AGENT_HELM_VALUES
                 + f"controlPlane: {{ ingress: {{ enabled: true, host: a.example, metrics: "
                 f"{metrics} }} }}"
             )
@@ -126,7 +132,7 @@ class Network(unittest.TestCase):
                 )
 
     def test_default_policy_allows_ingress_only_to_the_control_plane(self):
-        objects = render(AGENT_VALUES)
+        objects = render_chart(AGENT_HELM_VALUES)
         self.assertEqual(
             allowed_peers(objects, "control-plane", "ingress"),
             {"TCP http": {"all"}, "UDP link": {"all"}},
@@ -137,25 +143,25 @@ class Network(unittest.TestCase):
 
     def test_restricted_ingress_still_allows_agents_and_prometheus(self):
         source_restrictions = (
-            f"controlPlane: {{ httpFrom: {ip_block(1)}, linkFrom: {ip_block(2)} }}"
+            f"controlPlane: {{ httpFrom: {ip_block_yaml(1)}, linkFrom: {ip_block_yaml(2)} }}"
         )
-        objects = render(
-            AGENT_VALUES
-            + f"networkPolicy: {{ prometheusFrom: {ip_block(3)}, {source_restrictions} }}"
+        objects = render_chart(
+            AGENT_HELM_VALUES
+            + f"networkPolicy: {{ prometheusFrom: {ip_block_yaml(3)}, {source_restrictions} }}"
         )
         self.assertEqual(
             allowed_peers(objects, "control-plane", "ingress"),
             {"TCP http": {1, 3, "agent"}, "UDP link": {2, "agent"}},
         )
         self.assertEqual(allowed_peers(objects, "agents", "ingress"), {"TCP 4001": {3}})
-        agent = containers(objects["StatefulSet/hv-agent-eu"])[-1]
+        agent = all_containers(objects["StatefulSet/hv-agent-eu"])[-1]
         self.assertEqual(env_vars(agent)["HYPERVERGE_SERVER__LISTEN"], "0.0.0.0:4001")
         self.assertEqual(agent["ports"], [{"name": "metrics", "containerPort": 4001}])
 
     def test_restricted_egress_still_allows_dns_and_the_agent_link(self):
-        egress = f"egress: [{{ to: {ip_block(1)} }}]"
-        objects = render(
-            f"networkPolicy: {{ dnsTo: {ip_block(2)}, controlPlane: {{ {egress} }}, agents: "
+        egress = f"egress: [{{ to: {ip_block_yaml(1)} }}]"
+        objects = render_chart(
+            f"networkPolicy: {{ dnsTo: {ip_block_yaml(2)}, controlPlane: {{ {egress} }}, agents: "
             f"{{ {egress} }} }}"
         )
         common_egress = {"TCP all": {1}, "UDP 53": {2}, "TCP 53": {2}}
@@ -166,15 +172,16 @@ class Network(unittest.TestCase):
         )
 
     def test_standalone_agents_may_reach_link_or_proxy_ports(self):
-        for ports, link in (
+        for ports, link_egress in (
             ("[]", {"UDP 4433": {2}, "TCP 443": {2}}),
             ("[{ port: 3128 }]", {"TCP 3128": {2}}),
         ):
-            agents = f"egress: [{{ to: {ip_block(1)} }}], linkTo: {ip_block(2)}, linkPorts: {ports}"
-            objects = render(
+            egress = f"egress: [{{ to: {ip_block_yaml(1)} }}]"
+            agents = f"{egress}, linkTo: {ip_block_yaml(2)}, linkPorts: {ports}"
+            objects = render_chart(
                 f"controlPlane: {{ enabled: false }}\nnetworkPolicy: {{ agents: {{ {agents} }} }}"
             )
             self.assertEqual(
                 allowed_peers(objects, "agents", "egress"),
-                {"TCP all": {1}, "UDP 53": {"all"}, "TCP 53": {"all"}} | link,
+                {"TCP all": {1}, "UDP 53": {"all"}, "TCP 53": {"all"}} | link_egress,
             )

@@ -1,4 +1,4 @@
-"""Checks that values from released charts still work, and that their workloads can be upgraded."""
+"""Tests that Helm values from earlier releases still work, and that workloads can be upgraded."""
 
 import shutil
 import subprocess
@@ -6,15 +6,21 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from chart import CHART, ROOT, containers, env_vars, pod_spec, render
+from chart import CHART_DIR, REPOSITORY_ROOT, all_containers, env_vars, pod_spec, render_chart
 
-RELEASES = (ROOT / "testing/scenarios/released/releases.txt").read_text().splitlines()
+RELEASE_LIST_LINES = (
+    (REPOSITORY_ROOT / "testing/scenarios/released/releases.txt").read_text().splitlines()
+)
 # The first release has no Helm chart.
-RELEASE_COMMITS = [line.split()[1] for line in RELEASES if line.split()[0] not in ("#", "1")]
-AGENT_VALUES = "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelector: { zone: a } } }"
-RELEASED_VALUES = (
+RELEASE_COMMITS = [
+    line.split()[1] for line in RELEASE_LIST_LINES if line.split()[0] not in ("#", "1")
+]
+AGENT_HELM_VALUES = (
+    "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelector: { zone: a } } }"
+)
+RELEASED_HELM_VALUES = (
     "",
-    AGENT_VALUES,
+    AGENT_HELM_VALUES,
     (
         "agents: []\ncontrolPlane: { env: [], link: { annotations: [] } }\n"
         "networkPolicy: { enabled: 'true' }"
@@ -48,26 +54,25 @@ agents: { eu: { tokenSecret: eu, allow: null, nodeSelector: null } }
 )
 
 
-def stable_fields(item):
-    """Returns the parts of a Kubernetes object that an upgrade must not change."""
+def fields_preserved_by_upgrade(item):
     if item["kind"] != "StatefulSet":
         return item["spec"] if item["kind"] in ("Service", "PodDisruptionBudget") else None
-    main = containers(item)[-1]
+    main_container = all_containers(item)[-1]
     spec = {key: value for key, value in item["spec"].items() if key != "template"}
     placement = [pod_spec(item).get(key) for key in ("nodeSelector", "imagePullSecrets", "volumes")]
-    # This variable was added deliberately, to stop the ingress from exposing /metrics.
+    # Ignore PROXIED_METRICS, which was added on purpose to hide /metrics from the ingress.
     variables = {
         name: value
-        for name, value in env_vars(main).items()
+        for name, value in env_vars(main_container).items()
         if name != "HYPERVERGE_SERVER__PROXIED_METRICS"
     }
     return (
         spec,
         placement,
         variables,
-        main["image"].rsplit(":")[0],
-        main["resources"],
-        main.get("ports"),
+        main_container["image"].rsplit(":")[0],
+        main_container["resources"],
+        main_container.get("ports"),
     )
 
 
@@ -75,30 +80,34 @@ class Released(unittest.TestCase):
     def released_charts(self):
         for commit in RELEASE_COMMITS:
             directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
-            archive = subprocess.check_output(["git", "archive", commit, "deploy/helm"], cwd=ROOT)
+            archive = subprocess.check_output(
+                ["git", "archive", commit, "deploy/helm"], cwd=REPOSITORY_ROOT
+            )
             subprocess.run(
                 ["tar", "--extract", "--directory", directory], input=archive, check=True
             )
             yield commit, directory / "deploy/helm/hyperverge"
 
     def assert_upgrades(self, values, released_chart, chart):
-        old_objects = render(values, released_chart)
-        new_objects = render(values, chart)
+        old_objects = render_chart(values, released_chart)
+        new_objects = render_chart(values, chart)
         self.assertLessEqual(new_objects.keys() - old_objects.keys(), {"Service/hv-nowhere"})
         for name, item in old_objects.items():
             self.assertEqual(
-                stable_fields(item), stable_fields(new_objects[name]), f"{name} with {values}"
+                fields_preserved_by_upgrade(item),
+                fields_preserved_by_upgrade(new_objects[name]),
+                f"{name} with {values}",
             )
 
     def test_released_values_render_the_same_workloads(self):
         for commit, released_chart in self.released_charts():
             with self.subTest(commit):
-                for values in RELEASED_VALUES:
-                    self.assert_upgrades(values, released_chart, CHART)
+                for values in RELEASED_HELM_VALUES:
+                    self.assert_upgrades(values, released_chart, CHART_DIR)
 
     def test_reuse_values_works_without_the_new_defaults(self):
         for commit, released_chart in self.released_charts():
             with self.subTest(commit):
-                chart = shutil.copytree(CHART, released_chart.parent / "reused")
+                chart = shutil.copytree(CHART_DIR, released_chart.parent / "reused")
                 shutil.copy(released_chart / "values.yaml", chart)
-                self.assert_upgrades(AGENT_VALUES, released_chart, chart)
+                self.assert_upgrades(AGENT_HELM_VALUES, released_chart, chart)

@@ -1,1 +1,1 @@
-"""Speed, memory and accuracy benchmarks. Each runs as a campaign and fails if it misses a goal."""
+"""Contains speed, memory and accuracy benchmarks. Run one with `make campaign NAME=<name>`."""

@@ -1,4 +1,4 @@
-"""Measures how much a result backlog delays live alerts, and fails above 10 s.
+"""Measures how much a backlog of check results delays new alerts, and fails above 10 s.
 
 The control plane is stopped until each agent has buffered 60 results per monitor, which takes an
 hour at the default interval. A shorter `--interval` shortens the wait, but increases the live load
@@ -25,7 +25,7 @@ TARGET_HOST_COUNT = 100
 APPLY_BATCH_SIZE = 1_000
 # Each measurement of the alert delay needs a new canary monitor, because the target stays down.
 CANARY_COUNT = 100
-TIMEOUT_SECONDS = 900.0
+WAIT_TIMEOUT_SECONDS = 900.0
 
 
 def start_tcp_targets(installation: Installation) -> list[str]:
@@ -82,7 +82,7 @@ class CanaryMonitor:
             lambda: any(
                 notification.monitor == self.id for notification in list(notifications.values())
             ),
-            TIMEOUT_SECONDS,
+            WAIT_TIMEOUT_SECONDS,
         )
         return time.time() - start
 
@@ -91,14 +91,14 @@ def stored_result_count(installation: Installation) -> float:
     return installation.api.metric(STORED_RESULTS_METRIC)
 
 
-def oldest_heartbeat(installation: Installation) -> float:
+def oldest_agent_heartbeat_time(installation: Installation) -> float:
     return min(
         datetime.fromisoformat(agent["last_heartbeat_at"]).timestamp()
         for agent in installation.api.items("agents")
     )
 
 
-def measure(installation: Installation, monitor_count: int, interval: int) -> bool:
+def measure_backlog_delay(installation: Installation, monitor_count: int, interval: int) -> bool:
     installation.connect_agents(REGIONS)
     cpu_seconds = installation.control_plane.cpu_seconds
     targets = start_tcp_targets(installation)
@@ -138,8 +138,8 @@ def measure(installation: Installation, monitor_count: int, interval: int) -> bo
     # Agents back off during a long outage. Exclude that wait, because the backlog doesn't cause it.
     wait_for(
         "the agents to connect",
-        lambda: oldest_heartbeat(installation) > stopped_at,
-        TIMEOUT_SECONDS,
+        lambda: oldest_agent_heartbeat_time(installation) > stopped_at,
+        WAIT_TIMEOUT_SECONDS,
     )
     connected_at = time.time()
     while canaries and stored_result_count(installation) < 0.98 * results_per_second * (
@@ -153,9 +153,9 @@ def measure(installation: Installation, monitor_count: int, interval: int) -> bo
         )
 
     elapsed = time.time() - connected_at
-    results = stored_result_count(installation)
+    result_count = stored_result_count(installation)
     print(
-        f"{results:.0f} results in {elapsed:.0f} s, {cpu_seconds() / results * 1e6:.0f} µs for each"
+        f"{result_count:.0f} results in {elapsed:.0f} s, {cpu_seconds() / result_count * 1e6:.0f} µs for each"
     )
     delays += [canaries.pop().measure_alert_delay() for _ in range(min(3, len(canaries)))]
     print(
@@ -176,7 +176,7 @@ def main() -> int:
     parser.add_argument("--interval", type=int, default=60, help="seconds")
     options = parser.parse_args()
     with new_installation(options.programs) as installation:
-        return 0 if measure(installation, options.monitors, options.interval) else 1
+        return 0 if measure_backlog_delay(installation, options.monitors, options.interval) else 1
 
 
 sys.exit(main())

@@ -17,13 +17,13 @@ from harness.http_servers import PATH_HEADER, HttpServers
 from harness.installation import Installation, new_installation
 from harness.limits import START_TIMEOUT
 
-# The CPU limit for each check variant, as a multiple of `plain`. Each variant runs in a region with
-# the same name.
+# The CPU time that each check variant may use, as a multiple of the `plain` variant's CPU time.
+# Each variant has its own agent, in a region that is named after the variant.
 MAX_CPU_RATIOS = {"plain": 1.0, "token": 1.1, "schema": 3.0}
 WARM_UP_SECONDS = 10
-# A development build of the control plane compiles schemas slowly.
+# Batches are small, because a debug build of the control plane compiles JSON schemas slowly.
 APPLY_BATCH_SIZE = 50
-TOKEN = "made-up." * 100
+ACCESS_TOKEN = "made-up." * 100
 ORDER_COUNT = 53
 
 
@@ -62,22 +62,24 @@ ORDERS = [
 RESPONSE_BODY = json.dumps({"orders": ORDERS}, separators=(",", ":")).encode()
 
 
-class Target:
-    """The monitored API and its OAuth token endpoint."""
+class OAuthProtectedApi:
+    """Serves the monitored API and its OAuth token endpoint, and counts their requests."""
 
     def __init__(self, servers: HttpServers, host: str) -> None:
         self.check_counts: Counter[str] = Counter()
         self.requested_paths: set[str] = set()
         self.rejected_requests = self.issued_tokens = 0
         self.address = servers.listen(host, self.handle_check, RESPONSE_BODY)
-        token = json.dumps({"access_token": TOKEN, "expires_in": 3_600}).encode()
-        self.token_url = f"http://{servers.listen(host, self.issue_token, token)}/"
+        token_response = json.dumps({"access_token": ACCESS_TOKEN, "expires_in": 3_600}).encode()
+        self.token_url = f"http://{servers.listen(host, self.issue_token, token_response)}/"
 
     async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
         variant = headers[PATH_HEADER].split("/")[1]
         self.check_counts[variant] += 1
         self.requested_paths.add(headers[PATH_HEADER])
-        is_rejected = variant == "token" and headers.get("authorization") != f"Bearer {TOKEN}"
+        is_rejected = (
+            variant == "token" and headers.get("authorization") != f"Bearer {ACCESS_TOKEN}"
+        )
         self.rejected_requests += is_rejected
         return 401 if is_rejected else 200
 
@@ -86,11 +88,15 @@ class Target:
         return 200
 
 
-def apply_monitors(api: Api, target: Target, count: int) -> None:
-    client = {"token_url": target.token_url, "client_id": "monitor", "client_secret": "made up"}
+def apply_monitors(api: Api, target: OAuthProtectedApi, count: int) -> None:
+    oauth_client = {
+        "token_url": target.token_url,
+        "client_id": "monitor",
+        "client_secret": "made up",
+    }
     variants: dict[str, dict[str, object]] = {
         "schema": {"expect": {"schema": RESPONSE_SCHEMA}},
-        "token": {"http": {"auth": {"oauth2": client}}},
+        "token": {"http": {"auth": {"oauth2": oauth_client}}},
         "plain": {},
     }
     resources = [
@@ -113,7 +119,7 @@ def apply_monitors(api: Api, target: Target, count: int) -> None:
         assert result["applied"], "a monitor is refused"
 
 
-def start_checks(installation: Installation, target: Target, count: int) -> None:
+def start_checks(installation: Installation, target: OAuthProtectedApi, count: int) -> None:
     """Starts `count` passing checks per second on each agent, then kills the control plane."""
 
     def all_monitors_are_up() -> bool:
@@ -138,9 +144,9 @@ def start_checks(installation: Installation, target: Target, count: int) -> None
     installation.control_plane.stop(kill=True)
 
 
-def measure(installation: Installation, monitors: int, seconds: int) -> bool:
+def measure_check_cpu(installation: Installation, monitors: int, seconds: int) -> bool:
     """Prints the CPU time per check, and returns whether every variant meets its goal."""
-    target = Target(installation.servers, next(installation.target_hosts))
+    target = OAuthProtectedApi(installation.servers, next(installation.target_hosts))
 
     def read_cpu_and_check_counts() -> dict[str, tuple[float, int]]:
         return {
@@ -158,24 +164,30 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
     assert target.issued_tokens == tokens_before, "the agent does not keep its token"
     assert not target.rejected_requests, "a check lacks the token"
 
-    checks = {
+    check_counts_by_variant = {
         variant: usage_after[variant][1] - usage_before[variant][1] for variant in MAX_CPU_RATIOS
     }
-    # Wake-ups cost more per check at a lower rate, so CPU times are only comparable at equal rates.
-    assert min(checks.values()) >= 0.95 * monitors * seconds, f"checks are missing: {checks}"
-    costs = {
-        variant: (usage_after[variant][0] - usage_before[variant][0]) / checks[variant]
+    # An agent uses more CPU per check when it runs fewer checks, so all agents must keep the rate.
+    assert min(check_counts_by_variant.values()) >= 0.95 * monitors * seconds, (
+        f"checks are missing: {check_counts_by_variant}"
+    )
+    cpu_seconds_per_check = {
+        variant: (usage_after[variant][0] - usage_before[variant][0])
+        / check_counts_by_variant[variant]
         for variant in MAX_CPU_RATIOS
     }
     print(f"The answer has {len(RESPONSE_BODY)} bytes.")
 
-    for variant, cost in costs.items():
-        ratio = cost / costs["plain"]
+    for variant, cost in cpu_seconds_per_check.items():
+        ratio = cost / cpu_seconds_per_check["plain"]
         print(
-            f"{variant}: {checks[variant]} checks of {cost * 1e6:.0f} µs, "
+            f"{variant}: {check_counts_by_variant[variant]} checks of {cost * 1e6:.0f} µs, "
             f"{ratio:.2f} times (goal: {MAX_CPU_RATIOS[variant]})"
         )
-    return all(costs[variant] <= goal * costs["plain"] for variant, goal in MAX_CPU_RATIOS.items())
+    return all(
+        cpu_seconds_per_check[variant] <= goal * cpu_seconds_per_check["plain"]
+        for variant, goal in MAX_CPU_RATIOS.items()
+    )
 
 
 def main() -> int:
@@ -195,7 +207,7 @@ def main() -> int:
     options = parser.parse_args()
     with new_installation(options.programs) as installation:
         installation.connect_agents(list(MAX_CPU_RATIOS))
-        return 0 if measure(installation, options.monitors, options.seconds) else 1
+        return 0 if measure_check_cpu(installation, options.monitors, options.seconds) else 1
 
 
 sys.exit(main())

@@ -22,7 +22,7 @@ PhaseDurations = list[float]
 
 @dataclass(frozen=True)
 class PastPeriod:
-    """A period in the past. Both fields are durations, such as `20h`."""
+    """A period that started `ago` and continued for `lasts`. Both are durations, such as `20h`."""
 
     ago: str
     lasts: str
@@ -56,7 +56,7 @@ class HistoryPlan:
 
 @dataclass(frozen=True)
 class GeneratedCheck:
-    """A check as it was generated, before the product rounded and packed it."""
+    """The exact result of a generated check, before the control plane rounded it for storage."""
 
     at: float
     succeeded: bool
@@ -67,7 +67,7 @@ class GeneratedCheck:
 ChecksBySeries = dict[tuple[str, str], list[GeneratedCheck]]
 
 
-def random_history_plan(monitor_count: int, regions: tuple[str, ...], days: int) -> HistoryPlan:
+def build_history_plan(monitor_count: int, regions: tuple[str, ...], days: int) -> HistoryPlan:
     """Returns a fixed plan in which 2% of monitors have an outage, and 2% have a slowdown."""
     rng = Random(48)
     plan = HistoryPlan(f"{days}d")
@@ -90,7 +90,7 @@ def random_history_plan(monitor_count: int, regions: tuple[str, ...], days: int)
 def idle_installation(
     bin_dir: Path, postgres_url: str | None, regions: tuple[str, ...]
 ) -> Iterator[Installation]:
-    """An installation whose agents are enrolled, but do not run."""
+    """Starts an installation, and enrols one agent per region without starting the agents."""
     with new_installation(bin_dir, postgres_url) as installation:
         for region in regions:
             installation.enrol_agent(region)
@@ -127,7 +127,7 @@ def generate_history(installation: Installation, plan: HistoryPlan, *options: st
 
 
 def generate_history_with_checks(installation: Installation, plan: HistoryPlan) -> ChecksBySeries:
-    """Generates the history, and returns each series' checks in chronological order."""
+    """Generates the history, and returns the checks of each monitor and region, oldest first."""
     file = installation.directory / "checks.csv"
     generate_history(installation, plan, "--checks", str(file))
     checks: ChecksBySeries = defaultdict(list)

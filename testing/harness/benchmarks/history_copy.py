@@ -6,10 +6,11 @@ from contextlib import closing
 from pathlib import Path
 
 
-def copy_history(file: Path, packed_days: Iterable[int]) -> None:
+def copy_history(file: Path, compacted_days: Iterable[int]) -> None:
     """Fills in each monitor that has no history by copying from a monitor that does.
 
-    Packed results are copied only for `packed_days`, which are UTC days since the Unix epoch.
+    Older results are stored in compacted form, in the `segments` table. Those results are copied
+    only for `compacted_days`, which are UTC days since the Unix epoch.
     """
     with closing(sqlite3.connect(file)) as database, database:
 
@@ -25,18 +26,18 @@ def copy_history(file: Path, packed_days: Iterable[int]) -> None:
         empty_monitors = database.execute(
             "SELECT id FROM monitors EXCEPT SELECT monitor_id FROM series"
         ).fetchall()
-        pairs = [
+        monitor_id_pairs = [
             (source_ids[index % len(source_ids)], destination_id)
             for index, (destination_id,) in enumerate(empty_monitors)
         ]
         database.execute("CREATE TEMP TABLE pairs (original, other)")
-        database.executemany("INSERT INTO pairs VALUES (?, ?)", pairs)
+        database.executemany("INSERT INTO pairs VALUES (?, ?)", monitor_id_pairs)
         database.execute(
             "UPDATE monitor_revisions SET created_at = (SELECT MIN(created_at) "
             "FROM monitor_revisions)"
         )
 
-        days = ", ".join(map(str, packed_days))
+        days = ", ".join(map(str, compacted_days))
         # Insert checks in chronological order, to match the disk layout of a real installation.
         extra_clauses = {"segments": f"WHERE day IN ({days})", "checks": "ORDER BY due_us"}
         for table in "verdicts", "series", "summaries", "segments", "checks":

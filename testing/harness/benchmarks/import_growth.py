@@ -10,14 +10,14 @@ from pathlib import Path
 
 BASE_MONITOR_COUNT = 800
 MAX_GROWTH_FACTOR = 12
-RUNS = 3
-MAX_ROWS = 200_000
+RUNS_PER_SIZE = 3
+MAX_URL_LIST_ROWS = 200_000
 # Long enough that the monitor names collide after truncation. The URL is never requested.
 LONG_URL = "https://shop.example/" + "a" * 80
 
 
-def openapi_document(count: int) -> object:
-    def operation(number: int) -> object:
+def build_openapi_document(count: int) -> object:
+    def build_path_item(number: int) -> object:
         schema = {"$ref": f"#/components/schemas/s{number}"}
         return {
             "get": {"responses": {"200": {"content": {"application/json": {"schema": schema}}}}}
@@ -27,7 +27,7 @@ def openapi_document(count: int) -> object:
         f"s{index}": {"properties": {"owner": {"$ref": "#/components/schemas/s0"}}}
         for index in range(count)
     }
-    paths = {f"/{'a' * 80}/{index}": operation(index) for index in range(count)}
+    paths = {f"/{'a' * 80}/{index}": build_path_item(index) for index in range(count)}
     return {
         "openapi": "3.0.0",
         "servers": [{"url": LONG_URL}],
@@ -36,7 +36,7 @@ def openapi_document(count: int) -> object:
     }
 
 
-def blackbox_config(count: int) -> object:
+def build_blackbox_config(count: int) -> object:
     rules = [{"source_labels": ["__address__"], "target_label": "__param_target"}]
     static_configs = [{"targets": [f"{LONG_URL}/{index}" for index in range(count)]}]
     return {
@@ -68,8 +68,8 @@ INPUT_GENERATORS: dict[str, Callable[[int], object]] = {
         f"{LONG_URL}{index}": {"kind": "http", "request": {"url": LONG_URL}}
         for index in range(count)
     },
-    "blackbox": blackbox_config,
-    "openapi": openapi_document,
+    "blackbox": build_blackbox_config,
+    "openapi": build_openapi_document,
     "postman": lambda count: {
         "item": [{"name": f"{LONG_URL}{index}", "request": LONG_URL} for index in range(count)]
     },
@@ -77,7 +77,7 @@ INPUT_GENERATORS: dict[str, Callable[[int], object]] = {
 }
 
 
-def import_cpu_seconds(cli: Path, kind: str, count: int) -> float:
+def measure_import_cpu_seconds(cli: Path, kind: str, count: int) -> float:
     def child_cpu_seconds() -> float:
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
@@ -93,11 +93,11 @@ def import_cpu_seconds(cli: Path, kind: str, count: int) -> float:
         return child_cpu_seconds() - cpu_before
 
 
-def import_longest_list(cli: Path) -> None:
-    """Fails unless a list at the row limit can be imported with 1 GiB of memory."""
+def check_longest_url_list_imports(cli: Path) -> None:
+    """Fails unless the CLI imports a URL list of the maximum length within 1 GiB of memory."""
     rows = "".join(
         f"Shop {index},https://shop{index}.example/health,30s,200,ok,team=a\n"
-        for index in range(MAX_ROWS)
+        for index in range(MAX_URL_LIST_ROWS)
     )
     command = ["prlimit", f"--as={1 << 30}", str(cli), "import", "urls", "-"]
     result = subprocess.run(
@@ -107,7 +107,7 @@ def import_longest_list(cli: Path) -> None:
         text=True,
         check=False,
     )
-    assert result.stdout.count("kind: Monitor") == MAX_ROWS, result.stderr[-500:]
+    assert result.stdout.count("kind: Monitor") == MAX_URL_LIST_ROWS, result.stderr[-500:]
 
 
 def main() -> int:
@@ -115,7 +115,7 @@ def main() -> int:
     growth_factors = []
     for kind in INPUT_GENERATORS:
         small_seconds, large_seconds = (
-            min(import_cpu_seconds(cli, kind, count) for _ in range(RUNS))
+            min(measure_import_cpu_seconds(cli, kind, count) for _ in range(RUNS_PER_SIZE))
             for count in (BASE_MONITOR_COUNT, 10 * BASE_MONITOR_COUNT)
         )
         growth_factors.append(large_seconds / small_seconds)
@@ -124,7 +124,7 @@ def main() -> int:
             f"{large_seconds / small_seconds:.1f} times",
             flush=True,
         )
-    import_longest_list(cli)
+    check_longest_url_list_imports(cli)
     return int(max(growth_factors) > MAX_GROWTH_FACTOR)
 
 

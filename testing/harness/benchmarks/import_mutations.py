@@ -15,7 +15,7 @@ from pathlib import Path
 
 MEMORY_LIMIT_BYTES = 1 << 30
 CPU_LIMIT_SECONDS = 10
-TIMEOUT_SECONDS = 300
+IMPORT_TIMEOUT_SECONDS = 300
 MAX_TEXT_CHARS = 200_000
 
 SEED_URL_LISTS = [
@@ -108,13 +108,13 @@ def mutate_json(rng: random.Random, value: object) -> object:
     return value
 
 
-def mutated_list(rng: random.Random) -> bytes:
+def generate_mutated_url_list(rng: random.Random) -> bytes:
     return mutate_text(rng, rng.choice(SEED_URL_LISTS)).encode(
         rng.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"]), "replace"
     )
 
 
-def mutated_collection(rng: random.Random) -> bytes:
+def generate_mutated_collection(rng: random.Random) -> bytes:
     events = [
         {"listen": "test", "script": {"exec": SEED_TEST_SCRIPT.splitlines()}},
         {
@@ -122,7 +122,7 @@ def mutated_collection(rng: random.Random) -> bytes:
             "script": {"exec": "pm.variables.set('page', 'a' + pm.environment.get('host'))"},
         },
     ]
-    login = {
+    login_request = {
         "method": "POST",
         "url": "{{base}}/login",
         "body": rng.choice(SEED_REQUEST_BODIES),
@@ -146,16 +146,16 @@ def mutated_collection(rng: random.Random) -> bytes:
             {"key": "host", "value": "a.example"},
         ],
         "item": [
-            {"name": "Sign in", "request": login, "event": events},
+            {"name": "Sign in", "request": login_request, "event": events},
             {"item": [read_request], "auth": {"type": scheme, scheme: credentials}},
         ],
     }
     return json.dumps(mutate_json(rng, collection)).encode()
 
 
-GENERATORS: dict[str, Callable[[random.Random], bytes]] = {
-    "postman": mutated_collection,
-    "urls": mutated_list,
+GENERATORS_BY_IMPORTER: dict[str, Callable[[random.Random], bytes]] = {
+    "postman": generate_mutated_collection,
+    "urls": generate_mutated_url_list,
 }
 
 
@@ -172,7 +172,9 @@ def run_import(cli: str, importer: str, path: Path) -> str:
     ]
 
     try:
-        result = subprocess.run(command, capture_output=True, check=False, timeout=TIMEOUT_SECONDS)
+        result = subprocess.run(
+            command, capture_output=True, check=False, timeout=IMPORT_TIMEOUT_SECONDS
+        )
     except subprocess.TimeoutExpired:
         return "failed"
     return {0: "converted", 1: "rejected"}.get(result.returncode, "failed")
@@ -184,7 +186,7 @@ def fuzz(cli: str, importer: str, seconds: float, directory: Path) -> bool:
     path = directory / f"{importer}-input"
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
-        path.write_bytes(GENERATORS[importer](rng))
+        path.write_bytes(GENERATORS_BY_IMPORTER[importer](rng))
         outcome = run_import(cli, importer, path)
         outcomes[outcome] += 1
         if outcome == "failed":
@@ -200,7 +202,7 @@ def main() -> int:
         results = list(
             pool.map(
                 lambda importer: fuzz(cli, importer, float(seconds), Path(directory)),
-                GENERATORS,
+                GENERATORS_BY_IMPORTER,
             )
         )
     return int(not all(results))

@@ -22,11 +22,11 @@ from harness.http_servers import PATH_HEADER
 from harness.installation import Installation, new_installation
 from harness.limits import START_TIMEOUT
 
-MAX_CPU_RATIO = 1.03
+MAX_TRACED_CPU_RATIO = 1.03
 CHECK_INTERVAL_SECONDS = 5
-# Long enough for the initial background work for new monitors to finish.
+# Long enough for the control plane to finish the background jobs that new monitors trigger.
 WARM_UP_SECONDS = 45
-REQUESTS_PER_SECOND = 5
+API_REQUESTS_PER_SECOND = 5
 
 
 @dataclass(frozen=True)
@@ -85,7 +85,7 @@ class MeasuredInstallation:
         )
 
 
-def measure(
+def measure_cpu_usage(
     bin_dir: Path, monitors: int, seconds: int, sample_ratio: float, is_traced_first: bool
 ) -> tuple[CpuUsage, CpuUsage]:
     """Returns the CPU usage of the untraced and the traced installation, in that order."""
@@ -120,7 +120,7 @@ def measure(
             for measured_installation in start_order:
                 measured_installation.api.call("GET", "monitors/m-0")
             start_order = start_order[::-1]
-            sleep(1 / REQUESTS_PER_SECOND)
+            sleep(1 / API_REQUESTS_PER_SECOND)
 
         usages = untraced.usage().since(usage_before[0]), traced.usage().since(usage_before[1])
         exported_span_count = sum(span.name == "check" for span in collector.spans)
@@ -152,7 +152,9 @@ def main() -> int:
 
     options = parser.parse_args()
     runs = [
-        measure(options.programs, options.monitors, options.seconds, options.ratio, is_traced_first)
+        measure_cpu_usage(
+            options.programs, options.monitors, options.seconds, options.ratio, is_traced_first
+        )
         for is_traced_first in (False, True)
     ]
 
@@ -170,11 +172,11 @@ def main() -> int:
 
     print(
         f"Stored checks: {[int(usage.checks) for run in runs for usage in run]}. Goal: "
-        f"at most {MAX_CPU_RATIO - 1:+.0%}"
+        f"at most {MAX_TRACED_CPU_RATIO - 1:+.0%}"
     )
     report_overhead("control_plane")
     report_overhead("agent")
-    return 0 if report_overhead("control_plane", "agent") <= MAX_CPU_RATIO else 1
+    return 0 if report_overhead("control_plane", "agent") <= MAX_TRACED_CPU_RATIO else 1
 
 
 sys.exit(main())

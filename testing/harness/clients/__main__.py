@@ -1,4 +1,4 @@
-"""Generates each client as the guide describes, then runs its example and the round-trip tests."""
+"""Generates each API client as docs/guides/api-clients.md describes, and then tests the client."""
 
 import argparse
 import json
@@ -15,74 +15,74 @@ from pathlib import Path
 
 from ..clock import HarnessError
 from ..installation import Installation
-from .cases import all_cases, create_dependencies, require_coverage
+from .cases import all_cases, create_dependencies, require_case_for_every_kind
 from .client import Client, Json, run_command
 from .python_client import PythonClient
-from .round_trip import RoundTrips
+from .round_trip import RoundTripTester
 from .typescript_client import TypeScriptClient
 
-ROOT = Path(__file__).resolve().parents[3]
-GUIDE = (ROOT / "docs/guides/api-clients.md").read_text()
+REPOSITORY_ROOT = Path(__file__).resolve().parents[3]
+GUIDE_MARKDOWN = (REPOSITORY_ROOT / "docs/guides/api-clients.md").read_text()
 TYPECHECK_COMMAND = (
     "tsc --strict --noEmit --skipLibCheck --target es2022 --module preserve --types node"
 )
 
 
-def guide_code_block(language: str) -> str:
-    [block] = re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
+def extract_guide_code_block(language: str) -> str:
+    [block] = re.findall(rf"^```{language}\n(.*?)^```", GUIDE_MARKDOWN, re.MULTILINE | re.DOTALL)
     return str(block)
 
 
 @dataclass
-class Workspace:
+class ClientWorkspace:
     directory: Path
     installation: Installation
     document: Json
     env: dict[str, str]
 
-    def generate(self, output: str) -> None:
-        [command] = [line for line in GUIDE.splitlines() if f" -o {output}" in line]
+    def generate_client(self, output: str) -> None:
+        [command] = [line for line in GUIDE_MARKDOWN.splitlines() if f" -o {output}" in line]
         run_command(self.directory, *shlex.split(command.removeprefix("npx ")))
 
     def run_example(self, language: str, interpreter: str, file: str) -> None:
-        (self.directory / file).write_text(guide_code_block(language))
+        (self.directory / file).write_text(extract_guide_code_block(language))
         output = run_command(self.directory, interpreter, file, env=self.env)
-        if output != guide_code_block("text"):
+        if output != extract_guide_code_block("text"):
             raise HarnessError(f"the guide's example printed {output!r}")
 
     def run_round_trips(self, client: Client) -> None:
         create_dependencies(self.installation.api)
         cases = all_cases(f"http://{self.installation.webhook}")
-        require_coverage(cases, self.document)
-        round_trips = RoundTrips(self.installation.api, client, self.document)
+        require_case_for_every_kind(cases, self.document)
+        round_trip_tester = RoundTripTester(self.installation.api, client, self.document)
         failures = []
         for case in cases:
             try:
-                round_trips.check(case)
+                round_trip_tester.check(case)
             # The Python models raise ValueError when they reject a value.
             except (HarnessError, ValueError) as error:
                 failures.append(f"{case.collection} {case.body.get('name', '')}: {error}")
 
         if failures:
             raise HarnessError("\n".join(failures))
-        round_trips.check_other_responses()
-        round_trips.check_user_and_organisation()
+        round_trip_tester.check_other_responses()
+        round_trip_tester.check_user_and_organisation()
         print(f"{len(cases)} resources, a user and the organisation kept every field")
 
 
-def check_python(workspace: Workspace) -> None:
-    workspace.generate("python-client")
+def check_python(workspace: ClientWorkspace) -> None:
+    workspace.generate_client("python-client")
     workspace.run_example("python", sys.executable, "python-client/example.py")
     url = workspace.env["HYPERVERGE_URL"]
     token = workspace.env["HYPERVERGE_TOKEN"]
     workspace.run_round_trips(PythonClient(workspace.directory / "python-client", url, token))
 
 
-def check_typescript(workspace: Workspace) -> None:
+def check_typescript(workspace: ClientWorkspace) -> None:
     directory = workspace.directory
     (directory / "package.json").write_text('{"type": "module"}')
     shutil.copy(Path(__file__).with_name("driver.ts"), directory)
-    workspace.generate("hyperverge")
+    workspace.generate_client("hyperverge")
     workspace.run_example("typescript", "tsx", "example.ts")
 
     pipe = subprocess.PIPE
@@ -95,9 +95,9 @@ def check_typescript(workspace: Workspace) -> None:
     run_command(directory, *TYPECHECK_COMMAND.split(), "example.ts", "driver.ts", "recorded.ts")
 
 
-def check_go(workspace: Workspace) -> None:
-    shutil.copy(ROOT / "deploy/openapi-generator/go.yaml", workspace.directory)
-    workspace.generate("go-client")
+def check_go(workspace: ClientWorkspace) -> None:
+    shutil.copy(REPOSITORY_ROOT / "deploy/openapi-generator/go.yaml", workspace.directory)
+    workspace.generate_client("go-client")
     # GOPATH mode takes the client's only dependency from the Debian package.
     env = {
         **os.environ,
@@ -109,7 +109,7 @@ def check_go(workspace: Workspace) -> None:
     run_command(workspace.directory / "go-client", "go", "build", ".", env=env)
 
 
-CHECKS_BY_LANGUAGE: dict[str, Callable[[Workspace], None]] = {
+CHECKS_BY_LANGUAGE: dict[str, Callable[[ClientWorkspace], None]] = {
     "python": check_python,
     "typescript": check_typescript,
     "go": check_go,
@@ -134,7 +134,7 @@ def check_language(language: str, binaries: Path, directory: Path) -> None:
             "HYPERVERGE_URL": f"http://{installation.address}",
             "HYPERVERGE_TOKEN": installation.api.token,
         }
-        CHECKS_BY_LANGUAGE[language](Workspace(directory, installation, document, env))
+        CHECKS_BY_LANGUAGE[language](ClientWorkspace(directory, installation, document, env))
 
 
 def main() -> int:

@@ -1,4 +1,4 @@
-"""The resources that each client creates."""
+"""Defines the test resources that each generated API client creates, edits and deletes."""
 
 import base64
 from dataclasses import dataclass, field
@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 from ..api import Api
 from ..clock import HarnessError
 from .client import Json
-from .monitors import MONITORS, NESTED_PATCHES, TARGET_URL
+from .monitors import NESTED_PATCHES, SAMPLE_MONITORS, TARGET_URL
 
 TIME_ZONE = "Europe/London"
 LABELS = {"team": "payments", "tier": "1"}
 MONITOR_SELECTOR: Json = {"monitors": ["shop"], "labels": LABELS}
-LOGO = base64.b64encode(b'<svg xmlns="http://www.w3.org/2000/svg"/>').decode()
+LOGO_BASE64 = base64.b64encode(b'<svg xmlns="http://www.w3.org/2000/svg"/>').decode()
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,7 @@ class ResourceCase:
     patches: list[Json] = field(default_factory=list)
 
 
-def hours_from_now(hours: int) -> str:
+def timestamp_hours_from_now(hours: int) -> str:
     return (datetime.now(UTC) + timedelta(hours=hours)).strftime("%Y-%m-%dT%H:00:00Z")
 
 
@@ -123,12 +123,16 @@ def alerting_cases() -> list[ResourceCase]:
     }
     suppression_fields = {
         "matchers": MONITOR_SELECTOR,
-        "starts_at": hours_from_now(24),
-        "ends_at": hours_from_now(26),
+        "starts_at": timestamp_hours_from_now(24),
+        "ends_at": timestamp_hours_from_now(26),
     }
     schedules = {
         "once": None,
-        "weekly": {"on": ["sunday"], "time_zone": TIME_ZONE, "until": hours_from_now(2400)},
+        "weekly": {
+            "on": ["sunday"],
+            "time_zone": TIME_ZONE,
+            "until": timestamp_hours_from_now(2400),
+        },
         "monthly": {"monthly": ["first sunday", 15], "time_zone": TIME_ZONE},
     }
     return [
@@ -177,7 +181,7 @@ def reporting_cases() -> list[ResourceCase]:
         "name": "shop",
         "title": "Shop",
         "colour": "#336699",
-        "logo": LOGO,
+        "logo": LOGO_BASE64,
         "host": "status.example.com",
         "published": True,
         "password": "example page password",
@@ -191,16 +195,16 @@ def reporting_cases() -> list[ResourceCase]:
         "groups": [{"name": "Web", "parts": [{"name": "Shop", "monitors": ["shop"]}]}],
     }
     post = {"page": "main", "title": "Checkout", "parts": ["Shop"]}
-    update = {"at": hours_from_now(-1), "text": "First line\nSecond line"}
+    update = {"at": timestamp_hours_from_now(-1), "text": "First line\nSecond line"}
     incident = {
         "kind": "incident",
-        "starts_at": hours_from_now(-2),
+        "starts_at": timestamp_hours_from_now(-2),
         "updates": [{**update, "state": "found"}],
     }
     maintenance = {
         "kind": "maintenance",
-        "starts_at": hours_from_now(24),
-        "ends_at": hours_from_now(26),
+        "starts_at": timestamp_hours_from_now(24),
+        "ends_at": timestamp_hours_from_now(26),
         "updates": [{**update, "state": "planned"}],
     }
     now = datetime.now(UTC).isoformat(timespec="milliseconds")
@@ -216,7 +220,7 @@ def reporting_cases() -> list[ResourceCase]:
             {
                 "kind": "exclude",
                 "reason": "Drill",
-                "starts_at": hours_from_now(-2),
+                "starts_at": timestamp_hours_from_now(-2),
                 "ends_at": now,
                 **MONITOR_SELECTOR,
             },
@@ -236,7 +240,7 @@ def all_cases(receiver_url: str) -> list[ResourceCase]:
             ResourceCase(
                 "monitors", body, [{"title": "Renamed"}, *NESTED_PATCHES.get(body["name"], [])]
             )
-            for body in MONITORS
+            for body in SAMPLE_MONITORS
         ),
         *channel_cases(receiver_url),
         *alerting_cases(),
@@ -248,14 +252,15 @@ def all_cases(receiver_url: str) -> list[ResourceCase]:
         ),
         ResourceCase("regions", {"name": "office", "private": True}, [{"name": "warehouse"}]),
         ResourceCase(
-            "api-tokens", {"name": "pipeline", "role": "editor", "expires_at": hours_from_now(48)}
+            "api-tokens",
+            {"name": "pipeline", "role": "editor", "expires_at": timestamp_hours_from_now(48)},
         ),
         ResourceCase("enrollment-tokens", {"region": "east", "uses": 3, "ephemeral": True}),
     ]
 
 
-def require_coverage(cases: list[ResourceCase], document: Json) -> None:
-    """Fails if the document has a resource, monitor kind or channel kind without a case."""
+def require_case_for_every_kind(cases: list[ResourceCase], document: Json) -> None:
+    """Fails if a resource, monitor kind or channel kind in the OpenAPI document is untested."""
     paths = document["paths"]
     schemas = document["components"]["schemas"]
     required_names = {

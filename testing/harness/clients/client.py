@@ -1,4 +1,4 @@
-"""The common interface of the generated clients."""
+"""Defines the interface through which the tests call each generated API client."""
 
 import subprocess
 from dataclasses import dataclass
@@ -11,19 +11,19 @@ Json = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Call:
+class OperationCall:
     operation: str
     id: str | None = None
     body: Json | None = None
     merge: bool = False
     # Whether the body is a patch of a few fields, rather than a whole resource.
     is_partial: bool = False
-    # Set when the body is an earlier response: the ID of the operation that returned it.
+    # If the body is an earlier response, this is the ID of the operation that returned it.
     source_operation: str | None = None
 
 
 class Client(Protocol):
-    def send(self, call: Call) -> tuple[int, Any]:
+    def send(self, call: OperationCall) -> tuple[int, Any]:
         """Returns the HTTP status, and the response as the client parsed it."""
 
 

@@ -1,11 +1,12 @@
-// Calls one operation of the generated client for each line of input. The campaign copies this file next to the client.
+// Reads one JSON request per line of stdin, and sends it through the generated TypeScript client.
+// `__main__.py` copies this file next to that client, so that the imports resolve.
 import { createInterface } from "node:readline";
 import { client } from "./hyperverge/client.gen";
 import * as sdk from "./hyperverge/sdk.gen";
 
 interface Call {
   operation: keyof typeof sdk;
-  /** The types of the options are checked by typescript_client.py. */
+  /** This is untyped here, because typescript_client.py type-checks each request separately. */
   options: never;
 }
 type Operation = (

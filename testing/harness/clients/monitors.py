@@ -1,14 +1,18 @@
-"""Monitors of every kind, with non-default options so that a dropped field is detected."""
+"""Defines test monitors of every kind. Non-default options reveal any field that a client drops."""
 
 from .client import Json
 
 TARGET_URL = "https://shop.example.com/api"
-HOST = "shop.example.com"
-LOGIN = {"username": "monitor", "password": "example password"}
-SCHEMA = {"type": "object", "required": ["id"], "properties": {"id": {"type": ["integer", "null"]}}}
+TARGET_HOST = "shop.example.com"
+LOGIN_CREDENTIALS = {"username": "monitor", "password": "example password"}
+RESPONSE_SCHEMA = {
+    "type": "object",
+    "required": ["id"],
+    "properties": {"id": {"type": ["integer", "null"]}},
+}
 AUTH_SCHEMES: Json = {
-    "basic": LOGIN,
-    "digest": LOGIN,
+    "basic": LOGIN_CREDENTIALS,
+    "digest": LOGIN_CREDENTIALS,
     "bearer": "example-token",
     "oauth2": {
         "token_url": f"{TARGET_URL}/token",
@@ -25,7 +29,7 @@ AUTH_SCHEMES: Json = {
         "service": "s3",
     },
 }
-HTTP_OPTIONS: Json = {
+HTTP_MONITOR_OPTIONS: Json = {
     "interval": "30s",
     "timeout": "8s",
     "regions": ["east", "west"],
@@ -61,7 +65,7 @@ HTTP_OPTIONS: Json = {
         "first_byte": "2s",
         "certificate_days": 5,
         "chain_days": 4,
-        "schema": SCHEMA,
+        "schema": RESPONSE_SCHEMA,
     },
     "warn": {
         "latency": "1s",
@@ -70,7 +74,7 @@ HTTP_OPTIONS: Json = {
         "chain_days": 10,
         "headers": {"age": "0"},
         "assert": ["response.status == 200"],
-        "schema": SCHEMA,
+        "schema": RESPONSE_SCHEMA,
     },
     "policy": {
         "confirm": False,
@@ -91,10 +95,10 @@ FLOW_STEPS: list[Json] = [
         "headers": {"x-api-key": "example"},
         "body": "{}",
         "status": ["201"],
-        "auth": {"basic": LOGIN},
+        "auth": {"basic": LOGIN_CREDENTIALS},
         "take": {"id": "response.json().id"},
         "assert": ["response.status == 201"],
-        "warn": {"schema": SCHEMA},
+        "warn": {"schema": RESPONSE_SCHEMA},
     },
     {
         "name": "wait",
@@ -115,8 +119,8 @@ TCP_STEPS = [
 ]
 
 
-def monitor(name: str, target: str, **options: object) -> Json:
-    """The first word of the name is the monitor's kind."""
+def build_monitor(name: str, target: str, **options: object) -> Json:
+    """Returns a monitor whose kind is the part of `name` before the first hyphen."""
     common_fields = {
         "title": "Café",
         "labels": {"team": "payments", "tier": "1"},
@@ -126,13 +130,15 @@ def monitor(name: str, target: str, **options: object) -> Json:
     return {"name": name, "kind": name.split("-")[0], "target": target, **common_fields, **options}
 
 
-MONITORS = [
-    monitor("http", TARGET_URL, **HTTP_OPTIONS),
+SAMPLE_MONITORS = [
+    build_monitor("http", TARGET_URL, **HTTP_MONITOR_OPTIONS),
     *(
-        monitor(f"http-{scheme.replace('_', '-')}", TARGET_URL, http={"auth": {scheme: value}})
+        build_monitor(
+            f"http-{scheme.replace('_', '-')}", TARGET_URL, http={"auth": {scheme: value}}
+        )
         for scheme, value in AUTH_SCHEMES.items()
     ),
-    monitor(
+    build_monitor(
         "http-graphql",
         TARGET_URL,
         http={
@@ -144,7 +150,7 @@ MONITORS = [
         },
         expect={"status": 201},
     ),
-    monitor(
+    build_monitor(
         "http-stream",
         TARGET_URL,
         interval=45,
@@ -157,24 +163,28 @@ MONITORS = [
             "proxy": "http://user:example@proxy.example.com:3128",
         },
     ),
-    monitor("flow", "https://shop.example.com", flow={"steps": FLOW_STEPS}),
-    monitor(
+    build_monitor("flow", "https://shop.example.com", flow={"steps": FLOW_STEPS}),
+    build_monitor(
         "websocket",
-        f"wss://{HOST}/prices",
+        f"wss://{TARGET_HOST}/prices",
         websocket={"send": "subscribe", "expect": "EUR", "headers": {"cookie": "a=b"}},
     ),
-    monitor(
+    build_monitor(
         "grpc",
-        f"{HOST}:443",
+        f"{TARGET_HOST}:443",
         grpc={"tls": True, "service": "shop.Checkout", "metadata": {"x-api-key": "example"}},
     ),
-    monitor("tcp", f"{HOST}:25", tcp={"steps": TCP_STEPS}),
-    monitor("tcp-inverted", f"{HOST}:443", tcp={"tls": True}, invert=True),
-    monitor("udp", f"{HOST}:7", udp={"send": "ping", "expect": "pong"}),
-    monitor("udp-hex", f"{HOST}:7", udp={"send_hex": "ff", "expect_hex": "00", "retransmit": True}),
-    monitor(
+    build_monitor("tcp", f"{TARGET_HOST}:25", tcp={"steps": TCP_STEPS}),
+    build_monitor("tcp-inverted", f"{TARGET_HOST}:443", tcp={"tls": True}, invert=True),
+    build_monitor("udp", f"{TARGET_HOST}:7", udp={"send": "ping", "expect": "pong"}),
+    build_monitor(
+        "udp-hex",
+        f"{TARGET_HOST}:7",
+        udp={"send_hex": "ff", "expect_hex": "00", "retransmit": True},
+    ),
+    build_monitor(
         "tls",
-        f"{HOST}:587",
+        f"{TARGET_HOST}:587",
         expect={"certificate_share": "10%", "chain_share": "5%"},
         warn={"certificate_share": "20%", "chain_share": "15%"},
         tls={
@@ -186,16 +196,16 @@ MONITORS = [
             "verify": False,
         },
     ),
-    monitor(
+    build_monitor(
         "icmp",
-        HOST,
+        TARGET_HOST,
         expect={"loss": 40, "jitter": "50ms"},
         warn={"loss": 0, "jitter": "10ms"},
         icmp={"packets": 5, "size": 100, "spacing": "300ms", "ttl": 30, "dont_fragment": True},
     ),
-    monitor(
+    build_monitor(
         "dns",
-        HOST,
+        TARGET_HOST,
         dns={"record": "MX", "server": "192.0.2.53", "transport": "tcp", "recursion": False},
         warn={"ttl": "5m"},
         expect={
@@ -207,27 +217,31 @@ MONITORS = [
             "ttl": "1m",
         },
     ),
-    monitor(
+    build_monitor(
         "domain",
         "example.com",
         interval="12h",
         domain={"expect_days": 0, "warn_days": 60, "server": "https://rdap.example.com/"},
     ),
-    monitor(
+    build_monitor(
         "ntp",
-        HOST,
+        TARGET_HOST,
         ntp={"expect": {"offset": "1s", "stratum": 4}, "warn": {"offset": "100ms", "stratum": 2}},
     ),
-    monitor("ssh", HOST, ssh={"host_keys": ["SHA256:" + "A" * 43]}),
+    build_monitor("ssh", TARGET_HOST, ssh={"host_keys": ["SHA256:" + "A" * 43]}),
     *(
-        monitor(kind, HOST, login={**LOGIN, "security": "tls"})
+        build_monitor(kind, TARGET_HOST, login={**LOGIN_CREDENTIALS, "security": "tls"})
         for kind in ("smtp", "imap", "redis")
     ),
     *(
-        monitor(kind, HOST, login={**LOGIN, "security": "starttls", "database": "orders"})
+        build_monitor(
+            kind,
+            TARGET_HOST,
+            login={**LOGIN_CREDENTIALS, "security": "starttls", "database": "orders"},
+        )
         for kind in ("postgres", "mysql")
     ),
-    monitor(
+    build_monitor(
         "heartbeat",
         "Nightly backup",
         heartbeat={

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from .client import Call, Json
+from .client import Json, OperationCall
 
 
 class PythonClient:
@@ -22,7 +22,7 @@ class PythonClient:
             if name.endswith("Api")
         ]
 
-    def send(self, call: Call) -> tuple[int, Any]:
+    def send(self, call: OperationCall) -> tuple[int, Any]:
         api = next(api for api in self.apis if hasattr(api, call.operation))
         method = getattr(api, f"{call.operation}_with_http_info")
         arguments: list[object] = [call.id] if call.id else []
@@ -30,7 +30,7 @@ class PythonClient:
             parameters = list(inspect.signature(method).parameters.values())
             annotation = parameters[len(arguments)].annotation
             model = getattr(annotation, "__origin__", annotation)
-            # `model_validate` is equivalent to nested constructor calls.
+            # Build patches with `model_validate`, which is equivalent to calling the constructors.
             arguments.append(
                 model.model_validate(call.body) if call.is_partial else model.from_dict(call.body)
             )

@@ -9,9 +9,9 @@ from typing import Any
 from ..api import OWNER_CREDENTIALS, Api
 from ..clock import HarnessError
 from .cases import ResourceCase
-from .client import Call, Client, Json
+from .client import Client, Json, OperationCall
 
-TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\dT")
+TIMESTAMP_PATTERN = re.compile(r"\d{4}-\d\d-\d\dT")
 
 
 def flatten(value: Any, path: str = "") -> Json:
@@ -23,7 +23,7 @@ def flatten(value: Any, path: str = "") -> Json:
             for key, child in children
             for leaf_path, leaf in flatten(child, f"{path}/{key}").items()
         }
-    if isinstance(value, str) and TIMESTAMP.match(value):
+    if isinstance(value, str) and TIMESTAMP_PATTERN.match(value):
         return {path: datetime.fromisoformat(value)}
     return {} if value is None else {path: value}
 
@@ -50,19 +50,18 @@ def apply_merge_patch(original: Any, patch: Any) -> Any:
 
 
 @dataclass
-class RoundTrips:
+class RoundTripTester:
     api: Api
     client: Client
     document: Json
 
-    def operations(self, path: str) -> dict[str, str]:
-        """Maps each HTTP method of a path to its operation ID."""
+    def operation_ids_by_method(self, path: str) -> dict[str, str]:
         return {
             method: operation["operationId"]
             for method, operation in self.document["paths"][f"/api/v1/{path}"].items()
         }
 
-    def send(self, call: Call, expected: tuple[int, ...] = (200, 201, 204)) -> Any:
+    def send(self, call: OperationCall, expected: tuple[int, ...] = (200, 201, 204)) -> Any:
         status, response = self.client.send(call)
         if status not in expected:
             raise HarnessError(
@@ -72,16 +71,16 @@ class RoundTrips:
         return response
 
     def check(self, case: ResourceCase) -> None:
-        collection_operations = self.operations(case.collection)
-        item = self.operations(f"{case.collection}/{{id}}")
-        resource_id = self.send(Call(collection_operations["post"], body=case.body))["id"]
+        collection_operations = self.operation_ids_by_method(case.collection)
+        item = self.operation_ids_by_method(f"{case.collection}/{{id}}")
+        resource_id = self.send(OperationCall(collection_operations["post"], body=case.body))["id"]
         path = f"{case.collection}/{resource_id}"
         stored_resource = self.api.call("GET", path)
-        fetched_resource = self.send(Call(item["get"], resource_id))
+        fetched_resource = self.send(OperationCall(item["get"], resource_id))
         # Python models fill in the documented defaults for fields that a response omits.
         assert_fields_match("GET", stored_resource, fetched_resource, allow_extra=True)
 
-        if not self.send(Call(collection_operations["get"]))["items"]:
+        if not self.send(OperationCall(collection_operations["get"]))["items"]:
             raise HarnessError("the list is empty")
 
         if "put" in item:
@@ -89,7 +88,7 @@ class RoundTrips:
         else:
             assert_fields_match("POST", case.body, stored_resource, allow_extra=True)
 
-        self.send(Call(item["delete"], resource_id))
+        self.send(OperationCall(item["delete"], resource_id))
         status, text = self.api.raw_request("GET", f"/api/v1/{path}")
         if status != 404 and json.loads(text).get("state") != "expired":
             raise HarnessError(f"DELETE left {text.decode()}")
@@ -97,19 +96,19 @@ class RoundTrips:
     def check_updates(
         self, case: ResourceCase, stored_resource: Json, fetched_resource: Json
     ) -> None:
-        item = self.operations(f"{case.collection}/{{id}}")
+        item = self.operation_ids_by_method(f"{case.collection}/{{id}}")
         path = f"{case.collection}/{stored_resource['id']}"
         # Redacted values can't be compared directly, but a PUT that changed one would increment the
         # revision.
         self.api.call("PUT", path, case.body)
         assert_fields_match("POST", self.api.call("GET", path), stored_resource)
 
-        put_call = Call(
+        put_call = OperationCall(
             item["put"], stored_resource["id"], fetched_resource, source_operation=item["get"]
         )
         patch = replace(put_call, operation=item["patch"])
-        write_backs = [put_call, patch, replace(patch, merge=True)]
-        for call in write_backs:
+        write_back_calls = [put_call, patch, replace(patch, merge=True)]
+        for call in write_back_calls:
             self.send(call)
             assert_fields_match(
                 f"{call.operation} (merge={call.merge})",
@@ -119,7 +118,9 @@ class RoundTrips:
 
         for change in case.patches:
             self.send(
-                Call(item["patch"], stored_resource["id"], change, merge=True, is_partial=True)
+                OperationCall(
+                    item["patch"], stored_resource["id"], change, merge=True, is_partial=True
+                )
             )
             expected = apply_merge_patch(stored_resource, change) | {
                 "revision": stored_resource["revision"] + 1
@@ -131,15 +132,17 @@ class RoundTrips:
                 stored_resource,
             )
 
-        # The revision that the client read is now stale.
-        for call in write_backs:
+        # The patches incremented the revision, so the earlier response must now get HTTP 412.
+        for call in write_back_calls:
             self.send(call, expected=(412,))
 
     def check_other_responses(self) -> None:
         """Checks that the client parses `apply` and every JSON GET that has no parameters."""
         resource = {"kind": "Route", "name": "applied", "channels": ["hook"]}
         result = self.send(
-            Call("apply", body={"source": "clients", "strict": True, "resources": [resource]})
+            OperationCall(
+                "apply", body={"source": "clients", "strict": True, "resources": [resource]}
+            )
         )
         assert_fields_match(
             "apply", self.api.call("GET", "routes/applied"), result["resources"][0]["resource"]
@@ -156,12 +159,14 @@ class RoundTrips:
                 and "{" not in path
                 and self.api.responds_ok(path)
             ):
-                self.send(Call(operation["operationId"]))
+                self.send(OperationCall(operation["operationId"]))
 
     def check_user_and_organisation(self) -> None:
-        """These resources have no PUT, and POST doesn't create them."""
+        """Tests users and the organisation, which can't be created by POST or replaced by PUT."""
         email = "new@example.com"
-        response = self.send(Call("invite_person", body={"email": email, "role": "viewer"}))
+        response = self.send(
+            OperationCall("invite_person", body={"email": email, "role": "viewer"})
+        )
         invitation = response["invitation"]
         Api(self.api.address).call(
             "POST",
@@ -170,21 +175,23 @@ class RoundTrips:
         )
 
         user_id = next(
-            user["id"] for user in self.send(Call("list_people"))["items"] if user["email"] == email
+            user["id"]
+            for user in self.send(OperationCall("list_people"))["items"]
+            if user["email"] == email
         )
 
         for noun, resource_id, path, change in [
             ("person", user_id, f"people/{user_id}", {"role": "editor"}),
             ("organisation", None, "organisation", {"name": "Renamed"}),
         ]:
-            fetched_resource = self.send(Call(f"get_{noun}", resource_id)) | change
+            fetched_resource = self.send(OperationCall(f"get_{noun}", resource_id)) | change
             self.send(
-                Call(
+                OperationCall(
                     f"change_{noun}", resource_id, fetched_resource, source_operation=f"get_{noun}"
                 )
             )
             assert_fields_match(f"change_{noun}", fetched_resource, self.api.call("GET", path))
 
-        self.send(Call("remove_person", user_id))
+        self.send(OperationCall("remove_person", user_id))
         if self.api.responds_ok(f"/api/v1/people/{user_id}"):
             raise HarnessError("the removed user still exists")

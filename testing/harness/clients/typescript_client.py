@@ -8,7 +8,7 @@ import json
 import subprocess
 from typing import Any
 
-from .client import Call
+from .client import OperationCall
 
 
 def pascal_case(name: str) -> str:
@@ -22,7 +22,7 @@ class TypeScriptClient:
         self.responses = driver.stdout
         self.type_checks = ['import type * as api from "./hyperverge";']
 
-    def send(self, call: Call) -> tuple[int, Any]:
+    def send(self, call: OperationCall) -> tuple[int, Any]:
         name = pascal_case(call.operation)
         options = {"path": {"id": call.id}, "query": {"merge": True} if call.merge else {}}
         body = {} if call.body is None else {"body": call.body}
@@ -32,7 +32,7 @@ class TypeScriptClient:
         status, response = json.loads(self.responses.readline())
 
         if call.source_operation:
-            # The guide tells users to cast these two fields.
+            # docs/guides/api-clients.md tells users to cast a channel's `kind` and `config`.
             cast = (
                 " & { kind: api.ChannelKind; config: api.ChannelConfig }"
                 if call.source_operation == "get_channel"

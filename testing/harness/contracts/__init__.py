@@ -1,1 +1,1 @@
-"""Tests OpenAPI and Postman imports against real servers and newman."""
+"""Tests OpenAPI and Postman imports against real servers and newman, Postman's CLI runner."""

@@ -13,8 +13,8 @@ from .frameworks import start_django, start_fastapi
 from .gitea import start_gitea
 from .openapi import OpenApiScenario
 
-# Each part yields a message for every problem that it finds.
-PARTS: dict[str, Callable[[Environment], Iterator[str]]] = {
+# Each scenario yields a message for every problem that it finds.
+SCENARIOS_BY_NAME: dict[str, Callable[[Environment], Iterator[str]]] = {
     "fastapi": lambda env: OpenApiScenario(env, start_fastapi).find_problems(),
     "django": lambda env: OpenApiScenario(env, start_django).find_problems(),
     "gitea": lambda env: OpenApiScenario(env, start_gitea).find_problems(),
@@ -23,9 +23,9 @@ PARTS: dict[str, Callable[[Environment], Iterator[str]]] = {
 }
 
 
-def run_part(part: str, bin_dir: Path, tools: Path) -> Iterator[str]:
+def run_scenario(scenario: str, bin_dir: Path, tools: Path) -> Iterator[str]:
     with new_environment(bin_dir, tools) as env:
-        yield from PARTS[part](env)
+        yield from SCENARIOS_BY_NAME[scenario](env)
 
 
 def report_problems(title: str, problems: Iterator[str]) -> int:
@@ -54,7 +54,7 @@ def main() -> int:
     parser.add_argument(
         "--only",
         action="append",
-        choices=[*PARTS, "collections"],
+        choices=[*SCENARIOS_BY_NAME, "collections"],
         help="a part to run; can be repeated",
     )
 
@@ -64,13 +64,13 @@ def main() -> int:
     if "collections" in (options.only or []) and not options.collections:
         parser.error("--only collections needs --collections")
 
-    selected_parts = options.only or [*PARTS, "collections"]
+    selected_scenarios = options.only or [*SCENARIOS_BY_NAME, "collections"]
     problem_count = sum(
-        report_problems(part, run_part(part, bin_dir, tools))
-        for part in PARTS
-        if part in selected_parts
+        report_problems(scenario, run_scenario(scenario, bin_dir, tools))
+        for scenario in SCENARIOS_BY_NAME
+        if scenario in selected_scenarios
     )
-    if options.collections and "collections" in selected_parts:
+    if options.collections and "collections" in selected_scenarios:
         problem_count += report_problems(
             "collections", public.find_problems(bin_dir, options.collections.resolve())
         )

@@ -2,12 +2,12 @@
 
 from typing import Any
 
-from .target import PASSWORD, RESPONSE_LIMIT_SECONDS, TOKEN, USER
+from .target import MAX_RESPONSE_SECONDS, PASSWORD, TOKEN, USER
 
-Item = dict[str, Any]
+PostmanObject = dict[str, Any]
 ASSERT_STATUS_200 = "pm.response.to.have.status(200)"
-RESPONSE_LIMIT_MS = round(RESPONSE_LIMIT_SECONDS * 1000)
-# Each line is appended to `pm.expect(order`.
+MAX_RESPONSE_MS = round(MAX_RESPONSE_SECONDS * 1000)
+# Each line completes a Postman assertion that starts with `pm.expect(order`.
 BODY_ASSERTIONS = """\
 .id).to.eql(42)
 .id).to.be.a("number")
@@ -68,15 +68,15 @@ def key_value_list(**values: str) -> list[dict[str, str]]:
     return [{"key": key, "value": value} for key, value in values.items()]
 
 
-def auth(kind: str, **values: str) -> Item:
+def build_auth(kind: str, **values: str) -> PostmanObject:
     return {"type": kind, kind: key_value_list(**values)}
 
 
-def test_script(*statements: str) -> list[str]:
+def build_test_script(*statements: str) -> list[str]:
     return [f'pm.test("test", function () {{ {statement}; }});' for statement in statements]
 
 
-def request_item(name: str, path: str, script: list[str], **request: object) -> Item:
+def build_request_item(name: str, path: str, script: list[str], **request: object) -> PostmanObject:
     event = {"listen": "test", "script": {"exec": script}}
     return {
         "name": name,
@@ -85,82 +85,90 @@ def request_item(name: str, path: str, script: list[str], **request: object) -> 
     }
 
 
-def assertion_requests() -> list[Item]:
+def assertion_requests() -> list[PostmanObject]:
     parse_order = "const order = pm.response.json()"
     legacy_status_test = 'tests["status"] = responseCode.code === 200;'
     return [
         *(
-            request_item(
+            build_request_item(
                 f"order{assertion}",
                 "/order",
-                test_script(ASSERT_STATUS_200, f"{parse_order}; pm.expect(order{assertion}"),
+                build_test_script(ASSERT_STATUS_200, f"{parse_order}; pm.expect(order{assertion}"),
             )
             for assertion in BODY_ASSERTIONS.splitlines()
         ),
         *(
-            request_item(assertion, "/order", test_script(ASSERT_STATUS_200, assertion))
+            build_request_item(assertion, "/order", build_test_script(ASSERT_STATUS_200, assertion))
             for assertion in RESPONSE_ASSERTIONS.splitlines()
         ),
         *(
-            request_item(assertion, "/order", test_script(assertion))
+            build_request_item(assertion, "/order", build_test_script(assertion))
             for assertion in STATUS_ASSERTIONS.splitlines()
         ),
         *(
-            request_item(assertion, "/order", [legacy_status_test, f'tests["test"] = {assertion};'])
+            build_request_item(
+                assertion, "/order", [legacy_status_test, f'tests["test"] = {assertion};']
+            )
             for assertion in LEGACY_ASSERTIONS.splitlines()
         ),
-        request_item("not found", "/nothing", test_script("pm.response.to.have.status(404)")),
-        request_item("redirect", "/moved", test_script(ASSERT_STATUS_200)),
-        request_item(
+        build_request_item(
+            "not found", "/nothing", build_test_script("pm.response.to.have.status(404)")
+        ),
+        build_request_item("redirect", "/moved", build_test_script(ASSERT_STATUS_200)),
+        build_request_item(
             "time",
             "/timed",
-            test_script(
+            build_test_script(
                 ASSERT_STATUS_200,
-                f"pm.expect(pm.response.responseTime).to.be.below({RESPONSE_LIMIT_MS})",
+                f"pm.expect(pm.response.responseTime).to.be.below({MAX_RESPONSE_MS})",
             ),
         ),
-        request_item(
+        build_request_item(
             "legacy time",
             "/timed",
-            [legacy_status_test, f'tests["time"] = responseTime < {RESPONSE_LIMIT_MS};'],
+            [legacy_status_test, f'tests["time"] = responseTime < {MAX_RESPONSE_MS};'],
         ),
     ]
 
 
-def auth_requests() -> list[Item]:
+def auth_requests() -> list[PostmanObject]:
     client = {"grant_type": "client_credentials", "clientId": USER, "clientSecret": PASSWORD}
     auth_cases = {
-        "basic": ("basic", auth("basic", username=USER, password=PASSWORD)),
-        "digest": ("digest", auth("digest", username=USER, password=PASSWORD)),
-        "key in a header": ("header", auth("apikey", key="X-Api-Key", value="{{key}}")),
+        "basic": ("basic", build_auth("basic", username=USER, password=PASSWORD)),
+        "digest": ("digest", build_auth("digest", username=USER, password=PASSWORD)),
+        "key in a header": ("header", build_auth("apikey", key="X-Api-Key", value="{{key}}")),
         "key in the query": (
             "query",
-            auth("apikey", key="key", value="{{key}}", **{"in": "query"}),
+            build_auth("apikey", key="key", value="{{key}}", **{"in": "query"}),
         ),
         # Newman sends the stored OAuth token, whereas the monitor requests a new token.
         "oauth2": (
             "bearer",
-            auth("oauth2", accessToken=TOKEN, accessTokenUrl="{{baseUrl}}/token", **client),
+            build_auth("oauth2", accessToken=TOKEN, accessTokenUrl="{{baseUrl}}/token", **client),
         ),
         "inherited bearer": ("bearer", None),
         "no credentials": ("none", {"type": "noauth"}),
     }
     return [
-        request_item(name, f"/private/{path}", test_script(ASSERT_STATUS_200), auth=request_auth)
+        build_request_item(
+            name, f"/private/{path}", build_test_script(ASSERT_STATUS_200), auth=request_auth
+        )
         for name, (path, request_auth) in auth_cases.items()
     ]
 
 
-def raw_body(text: str, language: str) -> Item:
+def build_raw_body(text: str, language: str) -> PostmanObject:
     return {"mode": "raw", "raw": text, "options": {"raw": {"language": language}}}
 
 
-def echo_requests() -> list[Item]:
-    def echo(name: str, method: str, field: str, expected: str, **request: object) -> Item:
-        script = test_script(
+def echo_requests() -> list[PostmanObject]:
+    def build_echo_request(
+        name: str, method: str, field: str, expected: str, **request: object
+    ) -> PostmanObject:
+        script = build_test_script(
             ASSERT_STATUS_200, f"pm.expect(pm.response.json().{field}).to.eql({expected})"
         )
-        return request_item(name, "/echo", script, method=method, **request)
+        return build_request_item(name, "/echo", script, method=method, **request)
 
     form = key_value_list(a="{{product}}", b="1&2=3+4")
     expected_form = '{a: "Green tea", b: "1&2=3+4"}'
@@ -175,87 +183,94 @@ def echo_requests() -> list[Item]:
         "query": key_value_list(q="{{product}}"),
     }
     return [
-        echo(
+        build_echo_request(
             "JSON",
             "POST",
             "data.body",
             '{a: "Green tea", b: [1]}',
-            body=raw_body('{"a": "{{product}}", "b": [1]}', "json"),
+            body=build_raw_body('{"a": "{{product}}", "b": [1]}', "json"),
         ),
-        echo(
-            "text", "PUT", "data.body", '"Zoë costs ${5}"', body=raw_body("Zoë costs ${5}", "text")
+        build_echo_request(
+            "text",
+            "PUT",
+            "data.body",
+            '"Zoë costs ${5}"',
+            body=build_raw_body("Zoë costs ${5}", "text"),
         ),
-        echo(
+        build_echo_request(
             "form",
             "PATCH",
             "data.body",
             expected_form,
             body={"mode": "urlencoded", "urlencoded": form},
         ),
-        echo(
+        build_echo_request(
             "multipart",
             "POST",
             "data.body",
             expected_form,
             body={"mode": "formdata", "formdata": form},
         ),
-        echo(
+        build_echo_request(
             "GraphQL",
             "POST",
             "data.body.variables.a",
             '"Green tea"',
             body={"mode": "graphql", "graphql": graphql},
         ),
-        echo("path variable", "GET", "rest", '["42"]', url=url),
-        echo("query", "GET", "query", '{q: "Green tea"}', url=url),
+        build_echo_request("path variable", "GET", "rest", '["42"]', url=url),
+        build_echo_request("query", "GET", "query", '{q: "Green tea"}', url=url),
     ]
 
 
-def chained_requests() -> list[Item]:
-    session_auth = auth("bearer", token="{{session}}")
+def chained_requests() -> list[PostmanObject]:
+    session_auth = build_auth("bearer", token="{{session}}")
     notes_path = "/private/bearer/notes"
     save_note_id = [
         'pm.collectionVariables.set("noteId", pm.response.json().id);',
-        *test_script("pm.response.to.have.status(201)"),
+        *build_test_script("pm.response.to.have.status(201)"),
     ]
     assert_same_id = 'pm.expect(pm.response.json().id).to.eql(pm.collectionVariables.get("noteId"))'
     assert_same_text = 'pm.expect(pm.response.json().note.text).to.eql("hello")'
     return [
-        request_item(
+        build_request_item(
             "sign in",
             "/token",
             [
-                *test_script(ASSERT_STATUS_200),
+                *build_test_script(ASSERT_STATUS_200),
                 'pm.environment.set("session", pm.response.json().access_token);',
             ],
             method="POST",
         ),
-        request_item(
+        build_request_item(
             "create",
             notes_path,
             save_note_id,
             method="POST",
             auth=session_auth,
-            body=raw_body('{"text": "hello"}', "json"),
+            body=build_raw_body('{"text": "hello"}', "json"),
         ),
-        request_item(
+        build_request_item(
             "read",
             notes_path + "/{{noteId}}",
-            test_script(ASSERT_STATUS_200, assert_same_id, assert_same_text),
+            build_test_script(ASSERT_STATUS_200, assert_same_id, assert_same_text),
             auth=session_auth,
         ),
-        request_item(
+        build_request_item(
             "delete",
             notes_path + "/{{noteId}}",
-            test_script(ASSERT_STATUS_200),
+            build_test_script(ASSERT_STATUS_200),
             method="DELETE",
             auth=session_auth,
         ),
     ]
 
 
-def requests_by_monitor() -> dict[str, list[Item]]:
-    """Groups the requests by expected monitor. Each request's name starts with its group's key."""
+def requests_by_monitor() -> dict[str, list[PostmanObject]]:
+    """Groups the requests by the monitor that the importer should create from them.
+
+    Each group has a key such as `r007`, which is also added to the start of its requests' names.
+    """
     groups = [
         *([request] for request in assertion_requests() + auth_requests() + echo_requests()),
         chained_requests(),
@@ -266,7 +281,7 @@ def requests_by_monitor() -> dict[str, list[Item]]:
     }
 
 
-def build_collection() -> Item:
+def build_collection() -> PostmanObject:
     info = {
         "name": "tea",
         "schema": "https://schema.getpostman.com/json/collection/v2.1.0/collection.json",
@@ -275,12 +290,12 @@ def build_collection() -> Item:
     return {
         "info": info,
         "item": items,
-        "auth": auth("bearer", token="{{key}}"),
+        "auth": build_auth("bearer", token="{{key}}"),
         "variable": key_value_list(product="Rum", key=TOKEN),
     }
 
 
-def build_postman_environment(address: str) -> Item:
+def build_postman_environment(address: str) -> PostmanObject:
     return {
         "name": "local",
         "values": key_value_list(baseUrl=f"http://{address}", product="Green tea"),

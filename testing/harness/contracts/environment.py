@@ -1,4 +1,4 @@
-"""A wrapper for the HyperVerge CLI, and the test environment that all parts use."""
+"""Starts the installation that the import tests use, and runs the HyperVerge CLI against it."""
 
 import json
 import os

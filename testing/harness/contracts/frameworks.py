@@ -10,7 +10,7 @@ from .proxy import Proxy
 
 @dataclass(frozen=True)
 class SampleOperation:
-    """The operation whose response the proxy corrupts."""
+    """The API operation whose response the test corrupts, to check that its monitor notices."""
 
     monitor: str
     path: str
@@ -20,7 +20,7 @@ class SampleOperation:
 
 @dataclass(frozen=True)
 class SecondRelease:
-    """The monitors that the second release changes."""
+    """Deploys version 2 of the sample API, and lists the monitors that re-importing must change."""
 
     deploy: Callable[[], None]
     added: Sequence[str]
@@ -36,7 +36,7 @@ class ApiUnderTest:
     credentials: Mapping[str, str]
     sample: SampleOperation
     release: SecondRelease
-    # The monitors that `--try` must pause. Any other pause is a false alarm.
+    # The monitors that `hyperverge import --try` must pause, because their trial check fails.
     expected_paused: Sequence[str] = ()
     # Paths that the import report must list as skipped, and that no check may request.
     skipped_paths: Sequence[str] = ()

@@ -1,4 +1,4 @@
-"""Starts Gitea with sample content. The proxy simulates a second release."""
+"""Starts Gitea for the OpenAPI import test. The proxy simulates a new API version."""
 
 import os
 import secrets
@@ -15,10 +15,10 @@ from harness.limits import START_TIMEOUT
 
 from .environment import COMMAND_TIMEOUT_SECONDS, Environment
 from .frameworks import ApiUnderTest, SampleOperation, SecondRelease
-from .proxy import Proxy, Response, edit_json, with_fields
+from .proxy import Proxy, Response, edit_json, override_json_fields
 
-DOCUMENT_PATH = "/swagger.v1.json"
-TAGS = ("miscellaneous", "settings", "user", "issue")
+OPENAPI_DOCUMENT_PATH = "/swagger.v1.json"
+IMPORTED_OPERATION_TAGS = ("miscellaneous", "settings", "user", "issue")
 PARAMETER_VALUES = ("username=ada", "owner=ada", "repo=notes", "index=1", "id=1")
 # Operations that fail because they need data that doesn't exist here, or password authentication.
 FAILING_OPERATIONS = (
@@ -101,16 +101,23 @@ def start_server(env: Environment, proxy: Proxy) -> str:
 
     command += ["gitea", "--work-path", str(directory), "--config", str(directory / "app.ini")]
 
-    def run(*arguments: str) -> str:
+    def run_gitea(*arguments: str) -> str:
         return subprocess.check_output(
             [*command, *arguments], cwd=directory, text=True, timeout=COMMAND_TIMEOUT_SECONDS
         )
 
-    run("migrate")
-    user = ["--username", "ada", "--email", "ada@example.com", "--password", secrets.token_hex(12)]
-    run("admin", "user", "create", "--admin", "--must-change-password=false", *user)
+    run_gitea("migrate")
+    user_options = [
+        "--username",
+        "ada",
+        "--email",
+        "ada@example.com",
+        "--password",
+        secrets.token_hex(12),
+    ]
+    run_gitea("admin", "user", "create", "--admin", "--must-change-password=false", *user_options)
     api = Api(proxy.upstream)
-    api.token = run(
+    api.token = run_gitea(
         "admin", "user", "generate-access-token", "--username", "ada", "--scopes", "all", "--raw"
     ).split()[-1]
     env.installation.spawn([*command, "web"], "gitea.log")
@@ -143,25 +150,25 @@ def start_gitea(env: Environment, proxy: Proxy) -> ApiUnderTest:
         response.headers = {"content-type": "application/json"}
         response.body = b'{"default_theme":"dark"}'
 
-    def deploy() -> None:
+    def deploy_second_release() -> None:
         proxy.rewrites |= {
-            DOCUMENT_PATH: edit_json(apply_second_release),
+            OPENAPI_DOCUMENT_PATH: edit_json(apply_second_release),
             "/api/v1/settings/ui": simulate_removed_operation,
             "/api/v1/settings/theme": simulate_added_operation,
-            "/api/v1/version": with_fields(version=[2, 0]),
+            "/api/v1/version": override_json_fields(version=[2, 0]),
         }
 
     return ApiUnderTest(
-        document_path=DOCUMENT_PATH,
+        document_path=OPENAPI_DOCUMENT_PATH,
         import_options=[
             "--prefix=gitea",
-            *(f"--tag={tag}" for tag in TAGS),
+            *(f"--tag={tag}" for tag in IMPORTED_OPERATION_TAGS),
             *(f"--value={value}" for value in PARAMETER_VALUES),
         ],
         credentials={"API_GITEA_AUTHORIZATION_HEADER_TOKEN_KEY": f"token {token}"},
         sample=SampleOperation("gitea-user-get-current", "/api/v1/user", "id", "created"),
         release=SecondRelease(
-            deploy,
+            deploy_second_release,
             added=["gitea-get-theme"],
             removed=["gitea-get-general-uisettings"],
             renamed=("gitea-list-license-templates", "gitea-list-licenses"),

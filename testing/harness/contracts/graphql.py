@@ -1,4 +1,4 @@
-"""Checks `http.graphql` against Strawberry."""
+"""Tests GraphQL monitors against a real server that uses the Strawberry library."""
 
 import json
 from collections.abc import Iterator
@@ -9,7 +9,7 @@ from .environment import Environment
 
 BOOK_BY_KEY_QUERY = "query ($key: String!) { book(key: $key) { title } }"
 # Maps a monitor name to its GraphQL request and the expected error, if any.
-CASES: dict[str, tuple[dict[str, object], str | None]] = {
+GRAPHQL_CASES: dict[str, tuple[dict[str, object], str | None]] = {
     "good": ({"query": '{ book(key: "1") { title } }'}, None),
     "variables": ({"query": BOOK_BY_KEY_QUERY, "variables": {"key": "1"}}, None),
     "no-data": ({"query": BOOK_BY_KEY_QUERY, "variables": {"key": "2"}}, "there is no such book"),
@@ -21,7 +21,7 @@ CASES: dict[str, tuple[dict[str, object], str | None]] = {
 def find_problems(env: Environment) -> Iterator[str]:
     address = env.start_uvicorn("books", {})
     file = env.installation.directory / "graphql.json"
-    for name, (request, error) in CASES.items():
+    for name, (request, error) in GRAPHQL_CASES.items():
         status, _ = Api(address).raw_request("POST", "/", request)
         monitor = {
             "kind": "Monitor",

@@ -1,4 +1,4 @@
-"""Runs one collection with newman and as monitors, and compares their verdicts."""
+"""Tests that imported monitors pass and fail on the same requests as newman (Postman's CLI)."""
 
 import json
 import subprocess
@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from .collection import build_collection, build_postman_environment, requests_by_monitor
 from .environment import COMMAND_TIMEOUT_SECONDS, Environment
-from .target import FAULTS, Target
+from .target import SIMULATED_FAULTS, CollectionServer
 
 
 def run_newman(env: Environment) -> dict[str, str]:
@@ -42,7 +42,7 @@ def find_problems(env: Environment) -> Iterator[str]:
     address = env.free_address()
     directory = env.installation.directory
     groups = requests_by_monitor()
-    target = Target(address, env.installation.cleanup)
+    target = CollectionServer(address, env.installation.cleanup)
     (directory / "collection.json").write_text(json.dumps(build_collection()))
     (directory / "environment.json").write_text(json.dumps(build_postman_environment(address)))
 
@@ -62,8 +62,8 @@ def find_problems(env: Environment) -> Iterator[str]:
     )
 
     matching_verdicts = 0
-    ever_failed = set[str]()
-    for fault in ("", *FAULTS):
+    keys_that_ever_failed = set[str]()
+    for fault in ("", *SIMULATED_FAULTS):
         target.fault = fault
         state = target.fault or "healthy"
         newman_failures = run_newman(env)
@@ -84,7 +84,7 @@ def find_problems(env: Environment) -> Iterator[str]:
 
         if bool(newman_failures) != bool(target.fault):
             yield f"{state}: newman gives {newman_failures}"
-        ever_failed |= set(newman_failures)
+        keys_that_ever_failed |= set(newman_failures)
         for key, result in monitor_results.items():
             if result.verdict in (("down", "degraded") if key in newman_failures else ("up",)):
                 matching_verdicts += 1
@@ -95,6 +95,9 @@ def find_problems(env: Environment) -> Iterator[str]:
                 )
 
     yield from (
-        f"no fault breaks {groups[key][0]['name']}" for key in sorted(set(groups) - ever_failed)
+        f"no fault breaks {groups[key][0]['name']}"
+        for key in sorted(set(groups) - keys_that_ever_failed)
     )
-    print(f"  {matching_verdicts} of {len(groups) * (len(FAULTS) + 1)} verdicts are alike")
+    print(
+        f"  {matching_verdicts} of {len(groups) * (len(SIMULATED_FAULTS) + 1)} verdicts are alike"
+    )

@@ -1,4 +1,4 @@
-"""Imports an OpenAPI document, injects faults, and then imports the API's second release."""
+"""Tests importing an OpenAPI document, detecting broken responses, and importing an update."""
 
 import re
 from collections.abc import Callable, Iterator
@@ -10,12 +10,12 @@ from harness.limits import SETTLE_TIMEOUT
 
 from .environment import Environment
 from .frameworks import ApiUnderTest
-from .proxy import Proxy, as_html, with_fields
+from .proxy import Proxy, override_json_fields, set_html_content_type
 
-DEFAULTS_TEMPLATE = "kind: Defaults\nmonitor:\n  interval: {}\n"
+MONITOR_DEFAULTS_TEMPLATE = "kind: Defaults\nmonitor:\n  interval: {}\n"
 # The number of checks per monitor that must run without opening an incident.
 CHECKS_PER_MONITOR = 5
-MANUAL_EDIT = "# The team needs this.\nnotify: [hook]\n"
+MANUALLY_ADDED_YAML = "# The team needs this.\nnotify: [hook]\n"
 
 
 class OpenApiScenario:
@@ -32,7 +32,7 @@ class OpenApiScenario:
         self.directory = env.installation.directory / "monitors"
         self.directory.mkdir()
         (self.directory / "_defaults.yaml").write_text(
-            DEFAULTS_TEMPLATE.format(self.api_under_test.interval)
+            MONITOR_DEFAULTS_TEMPLATE.format(self.api_under_test.interval)
         )
 
     def find_problems(self) -> Iterator[str]:
@@ -74,12 +74,12 @@ class OpenApiScenario:
 
     def check_all_up(self) -> Iterator[str]:
         """Waits for several checks of each enabled monitor, and reports those that aren't up."""
-        target_count = self.api.metric(STORED_RESULTS_METRIC) + CHECKS_PER_MONITOR * len(
+        required_result_count = self.api.metric(STORED_RESULTS_METRIC) + CHECKS_PER_MONITOR * len(
             self.verdicts()
         )
         wait_for(
             "the checks",
-            lambda: self.api.metric(STORED_RESULTS_METRIC) >= target_count,
+            lambda: self.api.metric(STORED_RESULTS_METRIC) >= required_result_count,
             SETTLE_TIMEOUT,
         )
         yield from (
@@ -110,9 +110,13 @@ class OpenApiScenario:
     def check_faults_detected(self) -> Iterator[str]:
         sample = self.api_under_test.sample
         for fault, rewrite, expected_text in (
-            ("field", with_fields(**{sample.number_field: "seven"}), sample.number_field),
-            ("format", with_fields(**{sample.time_field: "last Tuesday"}), sample.time_field),
-            ("content type", as_html, "content-type"),
+            ("field", override_json_fields(**{sample.number_field: "seven"}), sample.number_field),
+            (
+                "format",
+                override_json_fields(**{sample.time_field: "last Tuesday"}),
+                sample.time_field,
+            ),
+            ("content type", set_html_content_type, "content-type"),
         ):
             self.proxy.rewrites[sample.path] = rewrite
             self.wait_for_verdict(sample.monitor, "degraded", "down")
@@ -129,7 +133,7 @@ class OpenApiScenario:
         old_name, new_name = release.renamed
         for name in (old_name, release.changed):
             with (self.directory / f"{name}.yaml").open("a") as file:
-                file.write(MANUAL_EDIT)
+                file.write(MANUALLY_ADDED_YAML)
 
         release.deploy()
         self.wait_for_verdict(release.changed, "degraded", "down")
@@ -168,7 +172,7 @@ class OpenApiScenario:
         for name in (new_name, release.changed):
             if (
                 monitors_after[name].get("notify") != ["hook"]
-                or MANUAL_EDIT not in (self.directory / f"{name}.yaml").read_text()
+                or MANUALLY_ADDED_YAML not in (self.directory / f"{name}.yaml").read_text()
             ):
                 yield f"{name} has lost its edit"
 

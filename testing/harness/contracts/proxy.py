@@ -1,4 +1,4 @@
-"""A reverse proxy that can rewrite an API's responses."""
+"""Provides a reverse proxy that lets tests rewrite an API's responses."""
 
 import json
 import threading
@@ -23,11 +23,11 @@ class Response:
     body: bytes
 
 
-Rewrite = Callable[[Response], None]
+ResponseRewrite = Callable[[Response], None]
 
 
-def edit_json(change: Callable[[Any], object]) -> Rewrite:
-    """`change` edits the parsed body in place."""
+def edit_json(change: Callable[[Any], object]) -> ResponseRewrite:
+    """Returns a rewrite that parses the JSON body, and calls `change` to edit it in place."""
 
     def rewrite(response: Response) -> None:
         change(body := json.loads(response.body))
@@ -36,11 +36,11 @@ def edit_json(change: Callable[[Any], object]) -> Rewrite:
     return rewrite
 
 
-def with_fields(**fields: object) -> Rewrite:
+def override_json_fields(**fields: object) -> ResponseRewrite:
     return edit_json(lambda body: body.update(fields))
 
 
-def as_html(response: Response) -> None:
+def set_html_content_type(response: Response) -> None:
     response.headers["content-type"] = "text/html"
 
 
@@ -60,13 +60,13 @@ class QuietHandler(BaseHTTPRequestHandler):
         pass
 
 
-class Server(ThreadingHTTPServer):
-    # A large backlog is needed, because `hyperverge test` checks all monitors at once.
+class LargeBacklogServer(ThreadingHTTPServer):
+    # The listen backlog must be large, because `hyperverge test` checks all monitors at once.
     request_queue_size = 512
 
 
-def serve(address: str, handler: type[QuietHandler], cleanup: ExitStack) -> None:
-    server = cleanup.enter_context(Server(split_address(address), handler))
+def serve_in_background(address: str, handler: type[QuietHandler], cleanup: ExitStack) -> None:
+    server = cleanup.enter_context(LargeBacklogServer(split_address(address), handler))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     cleanup.callback(server.shutdown)
 
@@ -78,7 +78,7 @@ class Proxy:
         self.address = address
         self.upstream = ""
         # Keyed by request path.
-        self.rewrites: dict[str, Rewrite] = {}
+        self.rewrites: dict[str, ResponseRewrite] = {}
         self.requested_paths: set[str] = set()
         proxy = self
 
@@ -89,11 +89,11 @@ class Proxy:
                     for name, value in self.headers.items()
                     if name.lower() != "accept-encoding"
                 }
-                # During teardown, the upstream stops before the agent.
+                # Ignore connection errors, because teardown stops the upstream before the agent.
                 with suppress(ConnectionError):
                     self.send(proxy.respond(self.path, headers))
 
-        serve(address, Handler, cleanup)
+        serve_in_background(address, Handler, cleanup)
 
     def respond(self, target: str, headers: dict[str, str]) -> Response:
         with closing(HTTPConnection(self.upstream, timeout=REQUEST_TIMEOUT)) as connection:

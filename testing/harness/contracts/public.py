@@ -1,4 +1,4 @@
-"""Converts third-party collections. No control plane runs, so their targets are never contacted."""
+"""Tests importing public Postman collections. No checks run, so their URLs are never requested."""
 
 import json
 import re
@@ -14,17 +14,17 @@ NOT_IMPORTED_PATTERN = re.compile(
     r"^not imported: (?:.* / )?(Item\d+): (?!.*This also applies to)(.+)$", re.MULTILINE
 )
 SUGGESTED_VALUE_PATTERN = re.compile(r"--value '?([^=\n]+)=VALUE")
-# Two attempts must be enough, because the first report must list all missing values.
+# The first import must report every missing variable, so that a second import can supply them all.
 MAX_IMPORT_ATTEMPTS = 2
 
 
-def descendants(node: Any) -> Iterator[Any]:
+def walk_collection_items(node: Any) -> Iterator[Any]:
     for child in node.get("item", []):
         yield child
-        yield from descendants(child)
+        yield from walk_collection_items(child)
 
 
-def convert(cli: Cli, file: Path, options: list[str]) -> tuple[str, str]:
+def import_and_validate(cli: Cli, file: Path, options: list[str]) -> tuple[str, str]:
     """Imports and validates a collection, and returns the monitor YAML and the import report."""
     result = cli.run("import", "postman", file, "--full-report", *options, codes=(0, 1))
     if result.returncode == 0:
@@ -39,23 +39,23 @@ def convert(cli: Cli, file: Path, options: list[str]) -> tuple[str, str]:
 def check_collection(cli: Cli, file: Path, totals: Counter[str]) -> Iterator[str]:
     environment = file.with_suffix(".environment.json")
     options = [f"--environment={environment}"] if environment.exists() else []
-    convert(cli, file, options)
+    import_and_validate(cli, file, options)
     # Real collections contain duplicate names, so import a copy with a unique name for each item.
     root = json.loads(file.read_bytes())
     numbered_file = cli.directory / "numbered.json"
     root = root.get("collection", root)
 
     titles = {}
-    for number, node in enumerate(descendants(root)):
+    for number, node in enumerate(walk_collection_items(root)):
         titles[f"Item{number}"] = node.get("name")
         node["name"] = f"Item{number}"
     numbered_file.write_text(json.dumps(root))
 
-    requests = {node["name"] for node in descendants(root) if "request" in node}
+    requests = {node["name"] for node in walk_collection_items(root) if "request" in node}
     counts = Counter({"requests": len(requests)})
     silently_dropped = set[str]()
     for attempt in range(MAX_IMPORT_ATTEMPTS):
-        monitors, report = convert(cli, numbered_file, options)
+        monitors, report = import_and_validate(cli, numbered_file, options)
         converted_names = requests & set(
             re.findall(r"(?:title|name): (?:.* / )?(Item\d+)$", monitors, re.MULTILINE)
         )

@@ -1,4 +1,4 @@
-"""The server that the Postman collection tests. It can simulate any one of `FAULTS`."""
+"""Serves the API that the test Postman collection calls, with one of `SIMULATED_FAULTS` or none."""
 
 import base64
 import email
@@ -13,13 +13,13 @@ from urllib.parse import parse_qsl, urlsplit
 
 from harness.clock import sleep
 
-from .proxy import QuietHandler, Response, serve
+from .proxy import QuietHandler, Response, serve_in_background
 
 USER = "ada"
 PASSWORD = "made up:1"
 TOKEN = "a-made-up-token"
-RESPONSE_LIMIT_SECONDS = 3.0
-ORDER: dict[str, Any] = {
+MAX_RESPONSE_SECONDS = 3.0
+VALID_ORDER: dict[str, Any] = {
     "id": 42,
     "name": "Green tea",
     "price": 4.5,
@@ -59,10 +59,10 @@ FAULTY_ORDERS: dict[str, object] = {
         "buyer": {},
         "lines": [],
     },
-    "null values": dict.fromkeys(ORDER),
+    "null values": dict.fromkeys(VALID_ORDER),
     "missing fields": {},
 }
-FAULTS = (
+SIMULATED_FAULTS = (
     *FAULTY_ORDERS,
     "status 500",
     "status 202",
@@ -74,7 +74,7 @@ FAULTS = (
 )
 
 
-def md5(*parts: str) -> str:
+def md5_of_joined(*parts: str) -> str:
     return hashlib.md5(":".join(parts).encode(), usedforsecurity=False).hexdigest()
 
 
@@ -92,7 +92,7 @@ def parse_body(content_type: str, body: bytes) -> object:
     return body.decode()
 
 
-class Target:
+class CollectionServer:
     def __init__(self, address: str, cleanup: ExitStack) -> None:
         self.fault = ""
         self.notes: dict[str, object] = {}
@@ -105,7 +105,7 @@ class Target:
 
             do_POST = do_PUT = do_PATCH = do_DELETE = do_GET
 
-        serve(address, Handler, cleanup)
+        serve_in_background(address, Handler, cleanup)
 
     def respond(self, method: str, target: str, headers: Message, body: bytes) -> Response:
         url = urlsplit(target)
@@ -120,7 +120,7 @@ class Target:
             )
 
         if self.fault == "slow" and url.path == "/timed":
-            sleep(RESPONSE_LIMIT_SECONDS + 0.3)
+            sleep(MAX_RESPONSE_SECONDS + 0.3)
         status, content = self.route(
             method, url.path, query, parse_body(headers.get("content-type", ""), body)
         )
@@ -158,7 +158,7 @@ class Target:
                     "note": self.notes.pop(key) if method == "DELETE" else self.notes[key],
                 }
             case "GET", ["order" | "timed"] | ["private", _]:
-                return 200, FAULTY_ORDERS.get(self.fault, ORDER)
+                return 200, FAULTY_ORDERS.get(self.fault, VALID_ORDER)
             case "GET", ["moved"]:
                 return 302, {}
         return 404, {}
@@ -169,7 +169,9 @@ class Target:
         authorization = headers.get("authorization", "")
         fields = dict(re.findall(r'(\w+)="?([^",]*)', authorization))
         nonces = (fields.get(name, "") for name in ("nonce", "nc", "cnonce", "qop"))
-        expected_digest = md5(md5(USER, "shop", PASSWORD), *nonces, md5(method, target))
+        expected_digest = md5_of_joined(
+            md5_of_joined(USER, "shop", PASSWORD), *nonces, md5_of_joined(method, target)
+        )
         expected_basic = f"Basic {base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}"
         valid_by_scheme = {
             "bearer": authorization == f"Bearer {TOKEN}",

@@ -1,1 +1,1 @@
-"""End-to-end tests that each exercise one feature with a real installation and real services."""
+"""Contains end-to-end tests that each run one feature against a real installation and services."""

@@ -1,4 +1,4 @@
-"""A real `kube-apiserver` with its `etcd`, on loopback. It runs no pods."""
+"""Runs a real `kube-apiserver` and `etcd` on loopback for tests. The cluster runs no pods."""
 
 import json
 import secrets

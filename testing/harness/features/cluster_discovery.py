@@ -12,13 +12,13 @@ from harness.limits import SETTLE_TIMEOUT
 from .cluster import Cluster
 from .discovery_runner import DiscoveryRunner, run_with_installation
 
-CHART = Path(__file__).resolve().parents[3] / "deploy/helm/hyperverge"
+CHART_DIR = Path(__file__).resolve().parents[3] / "deploy/helm/hyperverge"
 MAX_DISCOVERY_SECONDS = 30.0
 # The default polling interval of `discover`. The test creates Ingresses at different offsets within
 # this interval.
 DISCOVERY_INTERVAL_SECONDS = 10.0
-SAMPLE_COUNT = 10
-RESTART_COUNT = 3
+TIMED_INGRESS_COUNT = 10
+API_SERVER_RESTART_COUNT = 3
 # Enough Ingresses that discovery has to paginate, and to send several control plane requests.
 BULK_INGRESS_COUNT = 1_000
 API_VERSIONS = {
@@ -26,9 +26,9 @@ API_VERSIONS = {
     "HTTPRoute": "gateway.networking.k8s.io/v1",
     "Service": "v1",
 }
-# Pins the address, so that checks skip DNS and never leave this machine.
+# Sets a fixed IP address, so that checks skip DNS and never leave this machine.
 MONITOR_TEMPLATE = "network: { addresses: [127.0.0.1] }\n"
-# A minimal CRD without validation, because the real one isn't available as a package.
+# This CustomResourceDefinition is a minimal stand-in, because the official one isn't packaged.
 HTTP_ROUTE_CRD = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -47,7 +47,7 @@ VAULT_SIDECAR = {
     "image": "vault",
     "volumeMounts": [{"name": "token", "mountPath": "/run/vault"}],
 }
-MANAGED_CLUSTER_VALUES = {
+MANAGED_CLUSTER_HELM_VALUES = {
     "publicUrl": "https://a.example",
     "ingress": {"enabled": True},
     "serviceAccount": {
@@ -73,8 +73,8 @@ def check_chart_is_accepted(cluster: Cluster) -> None:
     Also creates the pod itself, because Kubernetes validates pods more strictly than StatefulSets.
     """
     cluster.kubectl("create", "namespace", "hosted")
-    values = json.dumps({"controlPlane": MANAGED_CLUSTER_VALUES, "fixedIds": False})
-    command = ["helm", "template", "hosted", str(CHART), "--namespace=hosted", "--values=-"]
+    values = json.dumps({"controlPlane": MANAGED_CLUSTER_HELM_VALUES, "fixedIds": False})
+    command = ["helm", "template", "hosted", str(CHART_DIR), "--namespace=hosted", "--values=-"]
     cluster.kubectl(
         "create", "-f", "-", text=subprocess.check_output(command, input=values, text=True)
     )
@@ -123,7 +123,7 @@ class DiscoveryScenarios:
             "helm",
             "template",
             release,
-            str(CHART),
+            str(CHART_DIR),
             "--show-only=templates/discovery.yaml",
             "--values=-",
         ]
@@ -154,7 +154,7 @@ class DiscoveryScenarios:
             f"--template={self.template}",
         ]
 
-    def manifest(self, kind: str, name: str, namespace: str = "default") -> dict[str, object]:
+    def build_manifest(self, kind: str, name: str, namespace: str = "default") -> dict[str, object]:
         annotations = {
             "hyperverge/port": str(self.port),
             "hyperverge/path": f"/{name}",
@@ -178,16 +178,16 @@ class DiscoveryScenarios:
 
     def seconds_until_checked(self, kind: str, name: str) -> float:
         start = time.time()
-        self.cluster.create([self.manifest(kind, name)])
+        self.cluster.create([self.build_manifest(kind, name)])
         return self.discovery.wait_for_check(f"/{name}") - start
 
-    def new_objects_are_checked(self, arguments: list[str]) -> None:
+    def check_new_objects_are_monitored(self, arguments: list[str]) -> None:
         with self.discovery.watch_in_background(*arguments, "--grace=0s"):
             created_at = {}
-            for name in (f"new-{number}" for number in range(SAMPLE_COUNT)):
+            for name in (f"new-{number}" for number in range(TIMED_INGRESS_COUNT)):
                 created_at[name] = time.time()
-                self.cluster.create([self.manifest("Ingress", name)])
-                sleep(DISCOVERY_INTERVAL_SECONDS * (1 + 1 / SAMPLE_COUNT))
+                self.cluster.create([self.build_manifest("Ingress", name)])
+                sleep(DISCOVERY_INTERVAL_SECONDS * (1 + 1 / TIMED_INGRESS_COUNT))
 
             ingress_delays = sorted(
                 self.discovery.wait_for_check(f"/{name}") - start
@@ -201,7 +201,7 @@ class DiscoveryScenarios:
             ]
             states = self.discovery.enabled_by_target("all")
             self.cluster.kubectl("delete", "ingress", "new-0")
-            self.discovery.wait_for_states(
+            self.discovery.wait_for_enabled_states(
                 "all", {**states, f"http://new-0.test:{self.port}/new-0": False}
             )
 
@@ -212,8 +212,8 @@ class DiscoveryScenarios:
         print("==> an HTTPRoute and a Service:", *(f"{delay:.1f}" for delay in other_delays))
         assert max(ingress_delays + other_delays) <= MAX_DISCOVERY_SECONDS
 
-    def restarts_delete_nothing(self, arguments: list[str]) -> None:
-        def revisions() -> set[tuple[str, int]]:
+    def check_restarts_delete_nothing(self, arguments: list[str]) -> None:
+        def fetch_monitor_revisions() -> set[tuple[str, int]]:
             return {
                 (monitor["id"], monitor["revision"]) for monitor in self.discovery.monitors("all")
             }
@@ -222,24 +222,26 @@ class DiscoveryScenarios:
             *arguments, "--prune", "--grace=0s", "--interval=1s"
         ):
             self.discovery.wait_for_output("deleted: new-0-test")
-            revisions_before = revisions()
-            for number in range(RESTART_COUNT):
+            revisions_before = fetch_monitor_revisions()
+            for number in range(API_SERVER_RESTART_COUNT):
                 failure_count = self.discovery.log.read_text().count("failed: could not list")
                 self.cluster.kill("kube-apiserver")
                 self.discovery.wait_for_output("failed: could not list", failure_count + 1)
                 self.cluster.start_api_server()
                 self.seconds_until_checked("Ingress", f"after-{number}")
-            assert revisions_before <= revisions(), "a restart changed or deleted a monitor"
+            assert revisions_before <= fetch_monitor_revisions(), (
+                "a restart changed or deleted a monitor"
+            )
         print(
-            f"==> {RESTART_COUNT} restarts of the API server changed none of {len(revisions_before)} monitors"
+            f"==> {API_SERVER_RESTART_COUNT} restarts of the API server changed none of {len(revisions_before)} monitors"
         )
 
-    def namespaced_role_is_sufficient(self) -> None:
+    def check_namespaced_role_is_sufficient(self) -> None:
         self.cluster.kubectl("create", "namespace", "shop")
         arguments = self.install_chart("shop", "shop")
         self.cluster.create(
             [
-                self.manifest("Ingress", f"many-{number}", "shop")
+                self.build_manifest("Ingress", f"many-{number}", "shop")
                 for number in range(BULK_INGRESS_COUNT)
             ]
         )
@@ -265,9 +267,9 @@ def run_scenario(discovery: DiscoveryRunner) -> None:
         check_chart_is_accepted(cluster)
         scenarios = DiscoveryScenarios(discovery, cluster)
         arguments = scenarios.install_chart("all")
-        scenarios.new_objects_are_checked(arguments)
-        scenarios.restarts_delete_nothing(arguments)
-        scenarios.namespaced_role_is_sufficient()
+        scenarios.check_new_objects_are_monitored(arguments)
+        scenarios.check_restarts_delete_nothing(arguments)
+        scenarios.check_namespaced_role_is_sufficient()
 
 
 run_with_installation(run_scenario, __doc__)

@@ -16,7 +16,7 @@ def check_file_discovery(discovery: DiscoveryRunner) -> None:
         file.write_text(text)
         return discovery.run("file-sd", str(file), "--source", "file", *options).returncode
 
-    both_targets, first_only = (
+    both_targets, first_target_only = (
         json.dumps([{"targets": urls}]) for urls in ([first_url, second_url], [first_url])
     )
     assert discover(both_targets, "--dry-run") == 7 and not discovery.enabled_by_target("file")
@@ -24,22 +24,22 @@ def check_file_discovery(discovery: DiscoveryRunner) -> None:
     discovery.wait_for_check("/first")
 
     ids = {monitor["id"] for monitor in discovery.monitors("file")}
-    for invalid_content in ("", "[]", first_only[:-3]):
+    for invalid_content in ("", "[]", first_target_only[:-3]):
         assert discover(invalid_content, "--prune") == 1, invalid_content
         assert discovery.enabled_by_target("file") == {first_url: True, second_url: True}
 
-    file.write_text(first_only)
+    file.write_text(first_target_only)
     with discovery.watch_in_background("file-sd", str(file), "--source", "file"):
         discovery.wait_for_output("the target is no longer listed")
         assert discovery.enabled_by_target("file") == {first_url: True, second_url: True}, (
             "it has a grace by default"
         )
 
-    assert discover(first_only) == 0 and discovery.enabled_by_target("file") == {
+    assert discover(first_target_only) == 0 and discovery.enabled_by_target("file") == {
         first_url: True,
         second_url: False,
     }
-    assert discover(first_only, "--dry-run") == 0
+    assert discover(first_target_only, "--dry-run") == 0
     assert discover(both_targets) == 0 and discovery.enabled_by_target("file") == {
         first_url: True,
         second_url: True,
@@ -47,7 +47,7 @@ def check_file_discovery(discovery: DiscoveryRunner) -> None:
     assert ids == {monitor["id"] for monitor in discovery.monitors("file")}, (
         "a monitor lost its history"
     )
-    assert discover(first_only, "--prune") == 0 and discovery.enabled_by_target("file") == {
+    assert discover(first_target_only, "--prune") == 0 and discovery.enabled_by_target("file") == {
         first_url: True
     }
     assert discover("[]", "--allow-empty") == 0 and discovery.enabled_by_target("file") == {
@@ -169,7 +169,7 @@ def check_http_discovery(discovery: DiscoveryRunner) -> None:
     with discovery.watch_in_background(
         "http-sd", f"http://127.0.0.1:{server.server_port}/", *options
     ):
-        discovery.wait_for_states("server", {first_url: True, second_url: True})
+        discovery.wait_for_enabled_states("server", {first_url: True, second_url: True})
         assert all(
             monitor["labels"]["version"] == "1.10" for monitor in discovery.monitors("server")
         )
@@ -180,7 +180,9 @@ def check_http_discovery(discovery: DiscoveryRunner) -> None:
             HttpSdHandler.targets = (first_url, third_url)
             discovery.wait_for_output("is not reachable")
         discovery.wait_for_output("the target is no longer listed")
-        discovery.wait_for_states("server", {first_url: True, second_url: False, third_url: True})
+        discovery.wait_for_enabled_states(
+            "server", {first_url: True, second_url: False, third_url: True}
+        )
 
 
 def run_scenario(discovery: DiscoveryRunner) -> None:

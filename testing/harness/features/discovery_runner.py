@@ -1,4 +1,4 @@
-"""Runs `hyperverge discover` against an installation with one agent and a recording target."""
+"""Runs `hyperverge discover` for tests, and records when each target is first checked."""
 
 import argparse
 import subprocess
@@ -70,7 +70,7 @@ class DiscoveryRunner:
         """Maps each discovered target to whether its monitor is enabled."""
         return {monitor["target"]: monitor["enabled"] for monitor in self.monitors(source)}
 
-    def wait_for_states(self, source: str, states: Mapping[str, bool]) -> None:
+    def wait_for_enabled_states(self, source: str, states: Mapping[str, bool]) -> None:
         wait_for(
             f"the monitors {states}",
             lambda: self.enabled_by_target(source) == states,

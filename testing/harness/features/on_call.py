@@ -23,10 +23,11 @@ from harness.timeline.limits import WARN_LATENCY
 from harness.timeline.log import Fault, MonitorLog
 from harness.timeline.target import target_handler
 
-# Seconds after the first notification. The acknowledgement must cancel the last step.
-ESCALATION_DELAYS = (3.0, 25.0, 30.0, 40.0)
-# How late a step may be on a busy machine.
-STEP_TOLERANCE_SECONDS = 6.0
+# The delay of each escalation step after the first alert. The test acknowledges the incident before
+# the last step, which must then not be sent.
+ESCALATION_DELAYS_SECONDS = (3.0, 25.0, 30.0, 40.0)
+# How late an escalation notification may arrive on a busy machine.
+ESCALATION_TOLERANCE_SECONDS = 6.0
 
 
 class MonitoredService:
@@ -91,16 +92,16 @@ def check_team_routing(installation: Installation) -> None:
 def check_escalation(installation: Installation) -> None:
     api = installation.api
     arrival_times = dict[str, float]()
-    incidents = list[str]()
+    incident_ids = list[str]()
 
     async def receive_webhook(headers: Mapping[str, str], body: bytes) -> int:
         arrival_times.setdefault(headers[PATH_HEADER].strip("/"), time.time())
-        incidents.append(json.loads(body)["data"]["incident_id"])
+        incident_ids.append(json.loads(body)["data"]["incident_id"])
         return 200
 
     address = installation.servers.listen(next(installation.target_hosts), receive_webhook)
-    names = [f"step-{number}" for number in range(len(ESCALATION_DELAYS) + 1)]
-    for name in names:
+    channel_names = [f"step-{number}" for number in range(len(ESCALATION_DELAYS_SECONDS) + 1)]
+    for name in channel_names:
         config = {"url": f"http://{address}/{name}"}
         api.create(
             "channels", {"name": name, "kind": "webhook", "config": config, "default": False}
@@ -108,32 +109,36 @@ def check_escalation(installation: Installation) -> None:
 
     steps = [
         {"after": format_duration(delay), "channels": [name]}
-        for delay, name in zip(ESCALATION_DELAYS, names[1:])
+        for delay, name in zip(ESCALATION_DELAYS_SECONDS, channel_names[1:])
     ]
-    api.create("routes", {"name": "all", "channels": names[:1], "escalate": steps})
+    api.create("routes", {"name": "all", "channels": channel_names[:1], "escalate": steps})
     MonitoredService(installation, "shop", next(installation.target_hosts), {}).set_state("down")
 
-    wait_for("the first step", lambda: names[1] in arrival_times, SETTLE_TIMEOUT)
+    wait_for("the first step", lambda: channel_names[1] in arrival_times, SETTLE_TIMEOUT)
     with installation.control_plane_stopped(kill=True):
         pass
     restarted_at = time.time()
-    wait_for("the third step", lambda: names[3] in arrival_times, SETTLE_TIMEOUT)
-    api.call("POST", f"incidents/{incidents[0]}/acknowledge")
+    wait_for("the third step", lambda: channel_names[3] in arrival_times, SETTLE_TIMEOUT)
+    api.call("POST", f"incidents/{incident_ids[0]}/acknowledge")
 
     acknowledged_at = time.time()
-    sleep_until(arrival_times[names[0]] + ESCALATION_DELAYS[-1] + STEP_TOLERANCE_SECONDS)
-    for delay, name in zip(ESCALATION_DELAYS[:-1], names[1:]):
-        due_at = arrival_times[names[0]] + delay
+    sleep_until(
+        arrival_times[channel_names[0]]
+        + ESCALATION_DELAYS_SECONDS[-1]
+        + ESCALATION_TOLERANCE_SECONDS
+    )
+    for delay, name in zip(ESCALATION_DELAYS_SECONDS[:-1], channel_names[1:]):
+        due_at = arrival_times[channel_names[0]] + delay
         print(f"{name} came {arrival_times[name] - due_at:.1f} s after its time")
         assert (
-            due_at - STEP_TOLERANCE_SECONDS
+            due_at - ESCALATION_TOLERANCE_SECONDS
             < arrival_times[name]
-            < max(due_at, restarted_at) + STEP_TOLERANCE_SECONDS
+            < max(due_at, restarted_at) + ESCALATION_TOLERANCE_SECONDS
         ), f"{name} is not in time"
-    assert arrival_times.get(names[-1], 0) < acknowledged_at + 1, (
+    assert arrival_times.get(channel_names[-1], 0) < acknowledged_at + 1, (
         "a step came after the acknowledgement"
     )
-    assert len(set(incidents)) == 1, "the steps name different incidents"
+    assert len(set(incident_ids)) == 1, "the steps name different incidents"
 
 
 def main() -> int:

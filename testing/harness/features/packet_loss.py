@@ -22,19 +22,19 @@ from harness.fleet.tunnels import MAX_PACKET_BYTES, create_link
 from harness.installation import Installation
 
 MONITOR_COUNT = 200
-LOSS_RATE = 0.05
+PACKET_LOSS_RATE = 0.05
 AGENT_IP = "10.8.0.2"
-HEALTHY_SERVER = "10.8.1.1"
-DYING_SERVER = "10.8.2.1"
+HEALTHY_SERVER_IP = "10.8.1.1"
+FAILING_SERVER_IP = "10.8.2.1"
 ALERT_TIMEOUT_SECONDS = 240
-NTP_EPOCH_OFFSET = 2_208_988_800
+NTP_EPOCH_OFFSET_SECONDS = 2_208_988_800
 
 
 def forward_with_loss(source: int, destination: int) -> None:
-    # The device disappears with its namespace.
+    # Reads fail at the end of the test, when the network namespace and its device are deleted.
     with suppress(OSError):
         while packet := os.read(source, MAX_PACKET_BYTES):
-            if random.random() >= LOSS_RATE:
+            if random.random() >= PACKET_LOSS_RATE:
                 os.write(destination, packet)
 
 
@@ -44,14 +44,14 @@ def connect_lossy_link(namespace: Namespace) -> None:
         Thread(target=forward_with_loss, args=device_pair, daemon=True).start()
 
 
-def dns_response(query: bytes) -> bytes:
+def build_dns_response(query: bytes) -> bytes:
     question = query[12 : query.index(0, 12) + 5]
     record = struct.pack("!HHHIH", 0xC00C, 1, 1, 60, 4) + socket.inet_aton(HOST)
     return query[:2] + struct.pack("!5H", 0x8580, 1, 1, 0, 0) + question + record
 
 
-def ntp_response(query: bytes) -> bytes:
-    now = int((time.time() + NTP_EPOCH_OFFSET) * 2**32) % 2**64
+def build_ntp_response(query: bytes) -> bytes:
+    now = int((time.time() + NTP_EPOCH_OFFSET_SECONDS) * 2**32) % 2**64
     return struct.pack("!BB10x4sQ8sQQ", 0x24, 1, b"GPS", now, query[40:48], now, now)
 
 
@@ -66,7 +66,7 @@ def start_server(host: str) -> Event:
                 server.sendto(respond(query), client)
 
     ip(f"address add {host}/32 dev lo")
-    for port, respond in (53, dns_response), (123, ntp_response):
+    for port, respond in (53, build_dns_response), (123, build_ntp_response):
         server = socket.socket(type=socket.SOCK_DGRAM)
         server.bind((host, port))
         Thread(target=serve, args=(server, respond), daemon=True).start()
@@ -86,14 +86,14 @@ def dns_and_ntp_monitors(name: str, host: str) -> list[dict[str, object]]:
     ]
 
 
-def run(installation: Installation, minutes: int) -> None:
+def run_scenario(installation: Installation, minutes: int) -> None:
     api = installation.api
     notifications = installation.notifications
-    start_server(HEALTHY_SERVER)
-    stop_responding = start_server(DYING_SERVER)
-    resources = dns_and_ntp_monitors("dying", DYING_SERVER)
+    start_server(HEALTHY_SERVER_IP)
+    stop_responding = start_server(FAILING_SERVER_IP)
+    resources = dns_and_ntp_monitors("dying", FAILING_SERVER_IP)
     for number in range(1, MONITOR_COUNT // 2):
-        resources += dns_and_ntp_monitors(str(number), HEALTHY_SERVER)
+        resources += dns_and_ntp_monitors(str(number), HEALTHY_SERVER_IP)
 
     api.call("POST", "apply", {"source": "packet-loss", "resources": resources})
     sleep(60 * minutes)
@@ -114,7 +114,9 @@ def run(installation: Installation, minutes: int) -> None:
     )
     assert not notifications, "a healthy server caused an alert"
     assert len(results) >= MONITOR_COUNT * (minutes - 1), "checks are missing"
-    assert retransmitted_count > len(results) * LOSS_RATE, "too few retransmissions were recorded"
+    assert retransmitted_count > len(results) * PACKET_LOSS_RATE, (
+        "too few retransmissions were recorded"
+    )
 
     stop_responding.set()
     stopped_at = time.monotonic()
@@ -149,7 +151,7 @@ def main() -> int:
         )
         installation.open()
         installation.connect_agent("east", prefix=namespace.prefix)
-        run(installation, options.minutes)
+        run_scenario(installation, options.minutes)
     return 0
 
 

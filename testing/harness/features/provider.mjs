@@ -1,5 +1,5 @@
-// A real OAuth 2 provider whose tokens expire after a minute, and an API that requires them. `/log`
-// returns the token request times and the API's request counts.
+// Runs a real OAuth 2 provider whose tokens expire after a minute, and an API that requires them.
+// `/log` returns the token request times and the API's request counts.
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";

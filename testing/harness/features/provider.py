@@ -22,7 +22,7 @@ CLIENT_SECRET = "made up: 100% + more"
 def run_scenario(installation: Installation, provider: Api, minutes: int) -> None:
     api = installation.api
     origin = f"http://{provider.address}"
-    client = {
+    oauth_client = {
         "token_url": f"{origin}/token",
         "client_id": "monitor",
         "client_secret": CLIENT_SECRET,
@@ -31,7 +31,7 @@ def run_scenario(installation: Installation, provider: Api, minutes: int) -> Non
     common_fields = {
         "kind": "Monitor",
         "interval": f"{CHECK_INTERVAL_SECONDS}s",
-        "http": {"auth": {"oauth2": client}},
+        "http": {"auth": {"oauth2": oauth_client}},
     }
     resources = [
         {**common_fields, "name": f"order-{index}", "target": f"{origin}/orders/{index}"}

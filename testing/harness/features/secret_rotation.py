@@ -1,4 +1,4 @@
-"""Rotates secrets in Vault, in moto and through the API, while 50 monitors use each secret.
+"""Tests secret rotation in Vault, moto (an AWS mock) and the API, with 50 monitors per secret.
 
 Exits with 1 if:
 
@@ -20,16 +20,16 @@ from harness.clock import sleep, wait_for
 from harness.installation import SHORT_WAITS, Installation
 from harness.limits import SETTLE_TIMEOUT
 
-from .secret_target import SecretTarget
+from .secret_target import SecretProtectedTarget
 from .vault_and_moto import Moto, Vault
 
-REFRESH_SECONDS = 2
+SECRET_REFRESH_SECONDS = 2
 MAX_ROTATION_SECONDS = 10
-# Long enough to catch a duplicate notification, which takes five refreshes plus the group wait.
-DUPLICATE_WAIT_SECONDS = 10 * REFRESH_SECONDS
-SETTINGS = {
+# A duplicate notification would arrive after five secret refreshes plus the alert grouping delay.
+DUPLICATE_WAIT_SECONDS = 10 * SECRET_REFRESH_SECONDS
+CONTROL_PLANE_SETTINGS = {
     "secrets.allow": ["vault:secret/data/monitoring/", "aws:monitoring/"],
-    "secrets.refresh": f"{REFRESH_SECONDS}s",
+    "secrets.refresh": f"{SECRET_REFRESH_SECONDS}s",
 }
 
 
@@ -41,8 +41,8 @@ def check_sources_rejected(installation: Installation, sources: list[str]) -> No
         print(f"{source}: refused with {status}")
 
 
-def rotate_in_manager(installation: Installation, name: str, manager: Vault | Moto) -> None:
-    target = SecretTarget(installation, name)
+def rotate_in_secret_manager(installation: Installation, name: str, manager: Vault | Moto) -> None:
+    target = SecretProtectedTarget(installation, name)
     path = f"monitoring/{name}"
     target.start_monitors({"source": manager.write(path, target.old_value)})
     delay = target.rotate(lambda value: manager.write(path, value))
@@ -52,7 +52,7 @@ def rotate_in_manager(installation: Installation, name: str, manager: Vault | Mo
 
 
 def rotate_through_api(installation: Installation, name: str) -> None:
-    target = SecretTarget(installation, name)
+    target = SecretProtectedTarget(installation, name)
     target.start_monitors({"value": target.old_value})
     delay = target.rotate(
         lambda value: installation.api.call("PATCH", f"secrets/{name}", {"value": value})
@@ -63,7 +63,7 @@ def rotate_through_api(installation: Installation, name: str) -> None:
     assert delay <= MAX_ROTATION_SECONDS, "the change took too long"
 
 
-def time_notification(
+def measure_notification_delay(
     installation: Installation, trigger: Callable[[], None], expected: str
 ) -> float:
     """Calls `trigger`, and returns the seconds until its single notification arrives."""
@@ -84,10 +84,10 @@ def time_notification(
 
 
 def check_sealed_vault(installation: Installation, vault: Vault) -> None:
-    target = SecretTarget(installation, "sealed")
+    target = SecretProtectedTarget(installation, "sealed")
     target.start_monitors({"source": vault.write("monitoring/sealed", target.old_value)})
-    warning_delay = time_notification(installation, vault.seal, "incident.opened")
-    recovery_delay = time_notification(installation, vault.unseal, "incident.resolved")
+    warning_delay = measure_notification_delay(installation, vault.seal, "incident.opened")
+    recovery_delay = measure_notification_delay(installation, vault.unseal, "incident.resolved")
     print(
         f"sealed: a warning after {warning_delay:.1f} s, "
         f"a recovery after {recovery_delay:.1f} s; {target.stop_monitors()}"
@@ -121,7 +121,7 @@ def main() -> int:
         database_source = vault.write("control-plane", f"sqlite://{database}")
         settings = {
             **SHORT_WAITS,
-            **SETTINGS,
+            **CONTROL_PLANE_SETTINGS,
             **vault.settings(),
             **moto.settings(),
             "database.url": "{{" + database_source + "}}",
@@ -140,8 +140,8 @@ def main() -> int:
         ]
         check_sources_rejected(installation, disallowed_sources)
         installation.connect_agent("east")
-        rotate_in_manager(installation, "vault", vault)
-        rotate_in_manager(installation, "moto", moto)
+        rotate_in_secret_manager(installation, "vault", vault)
+        rotate_in_secret_manager(installation, "moto", moto)
         rotate_through_api(installation, "api")
         check_sealed_vault(installation, vault)
 

@@ -1,4 +1,4 @@
-"""A target that requires a secret and logs each request, and the monitors that check it."""
+"""Runs a test server that requires a secret bearer token, and creates monitors that check it."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -13,7 +13,7 @@ from harness.limits import START_TIMEOUT
 MONITOR_COUNT = 50
 CHECK_INTERVAL_SECONDS = 2
 # How long the target accepts both the old and the new secret.
-OVERLAP_SECONDS = 15
+ROTATION_OVERLAP_SECONDS = 15
 # Rotation creates a new monitor revision, which can delay the next check by up to an interval.
 MAX_CHECK_GAP_SECONDS = 2.25 * CHECK_INTERVAL_SECONDS
 
@@ -25,7 +25,7 @@ class ReceivedCheck:
     is_accepted: bool
 
 
-class SecretTarget:
+class SecretProtectedTarget:
     def __init__(self, installation: Installation, name: str) -> None:
         self.api = installation.api
         self.name = name
@@ -33,11 +33,9 @@ class SecretTarget:
         self.new_value = f"made-up-new-{name}"
         self.accepted_values = {self.old_value}
         self.checks: dict[str, list[ReceivedCheck]] = {}
-        self.origin = (
-            f"http://{installation.servers.listen(next(installation.target_hosts), self.handle)}"
-        )
+        self.origin = f"http://{installation.servers.listen(next(installation.target_hosts), self.handle_check)}"
 
-    async def handle(self, headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_check(self, headers: Mapping[str, str], _body: bytes) -> int:
         value = headers.get("authorization", "").removeprefix("Bearer ")
         check = ReceivedCheck(time.time(), value, value in self.accepted_values)
         self.checks.setdefault(headers[PATH_HEADER], []).append(check)
@@ -68,7 +66,7 @@ class SecretTarget:
         self.accepted_values = {self.old_value, self.new_value}
         start = time.time()
         write(self.new_value)
-        sleep_until(start + OVERLAP_SECONDS)
+        sleep_until(start + ROTATION_OVERLAP_SECONDS)
 
         self.accepted_values = {self.new_value}
         sleep(3 * CHECK_INTERVAL_SECONDS)

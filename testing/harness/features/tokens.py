@@ -15,7 +15,7 @@ from harness.timeline.log import MonitorLog
 from harness.timeline.target import target_handler
 
 # Different intervals make the monitors become `unknown` at different times.
-INTERVALS = ("1s", "2s", "5s", "9s")
+CHECK_INTERVALS = ("1s", "2s", "5s", "9s")
 TOKEN_SERVER_DOWN = threading.Event()
 
 
@@ -38,14 +38,18 @@ def run_scenario(installation: Installation) -> None:
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
     address = f"{host}:{server.server_port}"
-    client = {"token_url": f"http://{address}/", "client_id": "monitor", "client_secret": "made up"}
-    for interval in INTERVALS:
+    oauth_client = {
+        "token_url": f"http://{address}/",
+        "client_id": "monitor",
+        "client_secret": "made up",
+    }
+    for interval in CHECK_INTERVALS:
         target_address = installation.servers.listen(
             next(installation.target_hosts), target_handler(MonitorLog())
         )
         url = f"http://{target_address}/"
         common_fields = {
-            "http": {"auth": {"oauth2": client}},
+            "http": {"auth": {"oauth2": oauth_client}},
             "notify": ["hook", *team_channels("red")],
         }
         api.create(
@@ -58,7 +62,7 @@ def run_scenario(installation: Installation) -> None:
 
     def all_incidents_grouped() -> bool:
         incidents = api.items("incidents")
-        return len(incidents) == len(INTERVALS) and all(
+        return len(incidents) == len(CHECK_INTERVALS) and all(
             incident.get("group") for incident in incidents
         )
 

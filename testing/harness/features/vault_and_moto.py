@@ -18,7 +18,7 @@ from harness.programs import Config
 VAULT_TOKEN = "made-up-token"
 AWS_REGION = "eu-west-1"
 AWS_KEY_ID = "MADEUPKEYID"
-AWS_KEY = "made-up-key"
+AWS_SECRET_KEY = "made-up-key"
 
 
 class IsolatedServer:
@@ -83,12 +83,14 @@ class Moto(IsolatedServer):
         self.api = Api(free_address("127.0.0.1"))
         self.names: set[str] = set()
         host, port = self.api.address.split(":")
-        keys = {
+        aws_variables = {
             "AWS_ACCESS_KEY_ID": AWS_KEY_ID,
-            "AWS_SECRET_ACCESS_KEY": AWS_KEY,
+            "AWS_SECRET_ACCESS_KEY": AWS_SECRET_KEY,
             "AWS_EC2_METADATA_DISABLED": "true",
         }
-        super().__init__(["moto_server", "--host", host, "--port", port], directory / "moto", keys)
+        super().__init__(
+            ["moto_server", "--host", host, "--port", port], directory / "moto", aws_variables
+        )
 
     def wait_until_ready(self) -> None:
         wait_for("moto", lambda: self.api.responds_ok("/moto-api/"), START_TIMEOUT)
@@ -98,7 +100,7 @@ class Moto(IsolatedServer):
             "secrets.aws_url": f"http://{self.api.address}",
             "secrets.aws_region": AWS_REGION,
             "secrets.aws_access_key_id": AWS_KEY_ID,
-            "secrets.aws_secret_access_key": AWS_KEY,
+            "secrets.aws_secret_access_key": AWS_SECRET_KEY,
         }
 
     def write(self, name: str, value: str) -> str:
@@ -111,7 +113,7 @@ class Moto(IsolatedServer):
         return f"aws:{name}#value"
 
     def call(self, action: str, body: Mapping[str, str]) -> None:
-        # moto reads the region and the service from the scope, and verifies no signature.
+        # moto reads the region and service from the credential scope, and ignores the signature.
         scope = f"{AWS_KEY_ID}/20260101/{AWS_REGION}/secretsmanager/aws4_request"
         headers = {
             "authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0",

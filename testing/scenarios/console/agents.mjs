@@ -1,12 +1,13 @@
-// Filters, sorts and drains agents. Run by testing/harness/fleet/test_agent_fleet.py.
+// Tests filtering, sorting and draining agents in the console.
+// Run by testing/harness/fleet/test_agent_fleet.py.
 import { json } from "node:stream/consumers";
 import { BASE, WAIT_OPTIONS, auditBothViewports, finishTest, signInAsOwner } from "./browser.mjs";
 
 const page = await signInAsOwner();
 await json(process.stdin);
-const choose = (parameter, value) =>
+const selectListOption = (parameter, value) =>
   page.locator(`[data-field="agents.${parameter}"] select`).selectOption(value);
-const waitForHosts = (expected) =>
+const waitForListedHosts = (expected) =>
   page.waitForFunction(
     (hosts) =>
       [...document.querySelectorAll("tbody b")].map((cell) => cell.textContent).join() === hosts,
@@ -15,19 +16,19 @@ const waitForHosts = (expected) =>
   );
 
 await page.goto(`${BASE}/ui/regions?view=agents`);
-await waitForHosts("probe-9,probe-10,probe-1");
-await choose("sort", "host");
-await waitForHosts("probe-1,probe-9,probe-10");
+await waitForListedHosts("probe-9,probe-10,probe-1");
+await selectListOption("sort", "host");
+await waitForListedHosts("probe-1,probe-9,probe-10");
 await page.getByLabel("Select all").check();
 await auditBothViewports(page, "agents");
 
-await choose("region", "eu");
-await waitForHosts("probe-9,probe-10");
+await selectListOption("region", "eu");
+await waitForListedHosts("probe-9,probe-10");
 await page.getByRole("button", { name: "Drain 2 selected" }).click();
 await page.getByText("draining, last seen").nth(1).waitFor(WAIT_OPTIONS);
-await choose("version", "outdated");
-await waitForHosts("probe-10");
-await choose("status", "offline");
+await selectListOption("version", "outdated");
+await waitForListedHosts("probe-10");
+await selectListOption("status", "offline");
 await page.getByText("No agents match").waitFor(WAIT_OPTIONS);
 
 await page.locator("input[list=regions]").fill("eu");

@@ -17,7 +17,7 @@ const CLIENT_SECRET = "secret-of-the-test-client";
 const TOKEN = "token-of-the-test-client";
 const SEARCH_BODY = '{"text":"café!"}';
 
-async function importCurlCommand(page) {
+async function testCurlImport(page) {
   const origin = await startJsonServer(({ method, headers, body }) =>
     method === "POST" && headers["x-shop"] === "<b>north</b>" && body === SEARCH_BODY ? {} : null,
   );
@@ -47,9 +47,9 @@ async function importCurlCommand(page) {
   await createMonitor(page);
 }
 
-async function monitorWithOAuth(page) {
+async function testOAuthMonitor(page) {
   const basicAuth = `Basic ${btoa(`monitor:${CLIENT_SECRET}`)}`;
-  const tokenServer = await startJsonServer(({ headers, body }) => {
+  const tokenServerOrigin = await startJsonServer(({ headers, body }) => {
     const form = new URLSearchParams(body);
     const isValidClient =
       headers.authorization === basicAuth &&
@@ -82,7 +82,7 @@ async function monitorWithOAuth(page) {
   assert.match(await fieldError(page, "Token URL"), /whitespace/);
   await page.locator(".refused input:focus").waitFor(WAIT_OPTIONS);
   await auditBothViewports(page, "oauth");
-  await fillFields(page, { "Token URL": `${tokenServer}/token` });
+  await fillFields(page, { "Token URL": `${tokenServerOrigin}/token` });
   await createMonitor(page);
 
   // The stored secret is redacted in the form, and must survive an edit to another field.
@@ -99,7 +99,7 @@ async function monitorWithOAuth(page) {
   await runCheckAndExpect(page, "Check passed.");
 
   await page.goto(`${BASE}/ui/monitors/new?clone=${ordersMonitor.id}`);
-  await fillFields(page, { Target: tokenServer });
+  await fillFields(page, { Target: tokenServerOrigin });
   await page.getByRole("button", { name: "Create monitor" }).click();
   assert.match(await fieldError(page, "Client secret"), /must be re-entered/);
 
@@ -108,11 +108,11 @@ async function monitorWithOAuth(page) {
   await removeMonitor(page, ordersMonitor);
 }
 
-async function queryGraphql(page) {
-  const api = await startJsonServer(({ body }) =>
+async function testGraphqlMonitor(page) {
+  const apiOrigin = await startJsonServer(({ body }) =>
     JSON.parse(body).variables.id === 7 ? { data: { order: 7 } } : null,
   );
-  await fillNewMonitorForm(page, { Target: api, Name: "graph" });
+  await fillNewMonitorForm(page, { Target: apiOrigin, Name: "graph" });
   for (const section of ["GraphQL", "Advanced assertions"]) await expandSection(page, section);
 
   await fillFields(page, {
@@ -132,15 +132,15 @@ async function queryGraphql(page) {
   await page.getByText("First body byte").waitFor(WAIT_OPTIONS);
 }
 
-async function chartMeasurements(page) {
-  const api = await startJsonServer(() => ({ waiting: 42 }));
+async function testMeasurementCharts(page) {
+  const apiOrigin = await startJsonServer(() => ({ waiting: 42 }));
   const measurementFields = {
     "Measurement 1: key": "waiting",
     "Measurement 1: value": "response.json().waiting",
     "Measurement 2: key": "absent",
     "Measurement 2: value": "response.json().absent",
   };
-  await fillNewMonitorForm(page, { Target: api, Name: "queue", ...measurementFields });
+  await fillNewMonitorForm(page, { Target: apiOrigin, Name: "queue", ...measurementFields });
   await createMonitor(page);
   const card = page.locator(".card", { hasText: "Measurements" });
   for (const range of ["7d", "24h", "1h"]) {
@@ -156,8 +156,8 @@ async function chartMeasurements(page) {
 }
 
 const page = await signInAsOwner();
-await importCurlCommand(page);
-await monitorWithOAuth(page);
-await queryGraphql(page);
-await chartMeasurements(page);
+await testCurlImport(page);
+await testOAuthMonitor(page);
+await testGraphqlMonitor(page);
+await testMeasurementCharts(page);
 await finishTest();

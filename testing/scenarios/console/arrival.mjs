@@ -4,10 +4,10 @@ import { BASE, finishTest, auditBothViewports, newPage } from "./browser.mjs";
 import { callApi, listItems, clickButton, typeInto } from "./steps.mjs";
 
 const { EMAIL, PASSWORD, TARGET } = process.env;
-const gatusEndpoint = (name) =>
+const formatGatusEndpoint = (name) =>
   `  - {name: ${name}, url: "${TARGET}\${PAGE}", conditions: ["[STATUS] == 200"]}\n`;
 
-async function register(page) {
+async function registerFirstAccount(page) {
   await page.goto(`${BASE}/`);
   await page.getByText("Create the first account").waitFor();
   await auditBothViewports(page, "register");
@@ -42,7 +42,10 @@ async function importKeepsExistingMonitors(page) {
   await previewImport(page, "endpoints: [");
   await page.locator(".field.refused").waitFor();
 
-  await previewImport(page, `endpoints:\n${gatusEndpoint("shop")}${gatusEndpoint("blog")}`);
+  await previewImport(
+    page,
+    `endpoints:\n${formatGatusEndpoint("shop")}${formatGatusEndpoint("blog")}`,
+  );
   await typeInto(page.getByRole("main"), "PAGE", "health");
   await page.keyboard.press("Enter");
   await page.getByText("Already exists").waitFor();
@@ -57,7 +60,7 @@ async function importKeepsExistingMonitors(page) {
   ]);
 }
 
-async function pasteUrls(page) {
+async function importPastedUrls(page) {
   await page.goto(`${BASE}/ui/import`);
   await page.getByLabel("Format").selectOption("urls");
   await page.getByLabel("Or paste URLs").fill(`${TARGET}logout Farewell\nno address`);
@@ -71,8 +74,8 @@ async function pasteUrls(page) {
   await page.getByText("1 resource imported.").waitFor();
 }
 
-async function importCollection(page) {
-  const jsonFile = (name, json) => ({
+async function importPostmanCollection(page) {
+  const buildJsonUpload = (name, json) => ({
     name,
     mimeType: "application/json",
     buffer: Buffer.from(JSON.stringify(json)),
@@ -86,10 +89,10 @@ async function importCollection(page) {
   await page.getByLabel("Format").selectOption("postman");
   await page
     .getByLabel(/^Files/)
-    .setInputFiles(jsonFile("store.json", { info: { name: "Store" }, item }));
+    .setInputFiles(buildJsonUpload("store.json", { info: { name: "Store" }, item }));
   await page
     .getByLabel(/^Environments/)
-    .setInputFiles(jsonFile("test.json", { values: [{ key: "base", value: TARGET }] }));
+    .setInputFiles(buildJsonUpload("test.json", { values: [{ key: "base", value: TARGET }] }));
   await typeInto(page, /^Exclude/, "Old");
   await clickButton(page, "Preview");
   await typeInto(page, /^page/, "cart");
@@ -130,10 +133,10 @@ async function renameOrganisation(page) {
 }
 
 const page = await newPage({ colorScheme: "dark" });
-await register(page);
+await registerFirstAccount(page);
 await onboardingShowsEnrolCommands(page);
 await importKeepsExistingMonitors(page);
 await renameOrganisation(page);
-await pasteUrls(page);
-await importCollection(page);
+await importPastedUrls(page);
+await importPostmanCollection(page);
 await finishTest();

@@ -1,4 +1,4 @@
-// Shared browser test setup: signs users in, and audits pages for errors and accessibility.
+// Provides browser test helpers that sign users in, and audit pages for errors and accessibility.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { launch } from "./launch.mjs";
 
 const { EMAIL, PASSWORD, MODULES, SHOTS } = process.env;
 const require = createRequire(join(MODULES, "x.js"));
-const AXE_SOURCE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
+const AXE_CORE_SCRIPT = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const WCAG_TAGS = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 /**
  * The HTTP errors that tests cause on purpose. Chromium logs each error response to its console.
@@ -16,7 +16,7 @@ export const expectedErrorStatuses = ["401", "409", "412", "422"];
 const PLAIN_HTTP_WARNING = "The Cross-Origin-Opener-Policy header has been ignored";
 const DESKTOP_VIEWPORT = { width: 1440, height: 900 };
 export const MOBILE_VIEWPORT = { width: 390, height: 844 };
-const problems = [];
+const recordedProblems = [];
 
 export const { BASE } = process.env;
 export const WAIT_OPTIONS = { timeout: 30_000 };
@@ -26,9 +26,9 @@ export async function newPage(options) {
   const page = await (
     await browser.newContext({ viewport: DESKTOP_VIEWPORT, ...options })
   ).newPage();
-  page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
+  page.on("pageerror", (error) => recordedProblems.push(`${page.url()}: ${error}`));
 
-  // A page keeps polling its resource until the response to the deletion arrives.
+  // Ignore HTTP 404 for deleted resources, because a page keeps polling until its DELETE completes.
   const deletedUrls = [];
   page.on("request", (request) => {
     if (request.method() === "DELETE") deletedUrls.push(request.url());
@@ -43,7 +43,7 @@ export async function newPage(options) {
       !isExpectedError &&
       !message.text().startsWith(PLAIN_HTTP_WARNING)
     )
-      problems.push(`${page.url()}: ${message.text()}`);
+      recordedProblems.push(`${page.url()}: ${message.text()}`);
   });
   return page;
 }
@@ -81,10 +81,10 @@ export async function inviteAndSignIn(owner, role, team) {
 
 /** Runs in the browser. Returns the HTML of the elements that cause horizontal overflow. */
 function describeOverflowingElements() {
-  const isAtEdge = (element) =>
+  const touchesRightEdge = (element) =>
     Math.abs(element.getBoundingClientRect().right - document.documentElement.scrollWidth) < 1;
   return [...document.querySelectorAll("body *")]
-    .filter(isAtEdge)
+    .filter(touchesRightEdge)
     .map((element) => element.outerHTML.slice(0, 120))
     .slice(0, 3)
     .join(" ");
@@ -92,19 +92,19 @@ function describeOverflowingElements() {
 
 /** Records a problem if the page scrolls horizontally or violates an accessibility rule. */
 export async function auditPage(page, name) {
-  const overflow = await page.evaluate(
+  const overflowPx = await page.evaluate(
     () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
   );
-  if (overflow > 0)
-    problems.push(
-      `${name} scrolls sideways by ${overflow} px: ${await page.evaluate(describeOverflowingElements)}`,
+  if (overflowPx > 0)
+    recordedProblems.push(
+      `${name} scrolls sideways by ${overflowPx} px: ${await page.evaluate(describeOverflowingElements)}`,
     );
-  await page.evaluate(AXE_SOURCE);
+  await page.evaluate(AXE_CORE_SCRIPT);
   const { violations } = await page.evaluate(
     (runOnly) => globalThis.axe.run({ runOnly }),
     WCAG_TAGS,
   );
-  for (const { id, nodes } of violations) problems.push(`${name} ${id}: ${nodes[0].html}`);
+  for (const { id, nodes } of violations) recordedProblems.push(`${name} ${id}: ${nodes[0].html}`);
   if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}.png`), fullPage: true });
 }
 
@@ -119,6 +119,6 @@ export async function auditBothViewports(page, name) {
 /** Closes the browser and exits, with status 1 if any problem was recorded. */
 export async function finishTest() {
   await browser.close();
-  for (const problem of new Set(problems)) console.error(problem);
-  process.exit(problems.length > 0 ? 1 : 0);
+  for (const problem of new Set(recordedProblems)) console.error(problem);
+  process.exit(recordedProblems.length > 0 ? 1 : 0);
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { BASE, WAIT_OPTIONS, finishTest, signInAsOwner } from "./browser.mjs";
 
-const { REPORT, STATUS } = process.env;
+const { REPORT: REPORT_URL, STATUS: STATUS_PAGE_URL } = process.env;
 /** The text expected on each page and tab, by path. */
 const EXPECTED_TEXT_BY_PATH = {
   "/": ["checkout", "orders-api", "purchase", "backup"],
@@ -48,7 +48,7 @@ const MONITOR_PAGES = [
 const page = await signInAsOwner();
 const main = page.locator("main");
 
-async function requireContent(path, texts, allowedEmptyStates = []) {
+async function expectPageContent(path, texts, allowedEmptyStates = []) {
   try {
     for (const text of [...texts, "is generated sample data"])
       await main.getByText(text).filter({ visible: true }).first().waitFor(WAIT_OPTIONS);
@@ -76,25 +76,25 @@ assert.deepEqual(
 );
 for (const [path, texts] of Object.entries(EXPECTED_TEXT_BY_PATH)) {
   await page.goto(`${BASE}/ui${path}`);
-  await requireContent(path, texts);
-  const tabs = await main
+  await expectPageContent(path, texts);
+  const tabCount = await main
     .getByRole("group", { name: "Section", exact: true })
     .getByRole("button")
     .count();
   const coveredTabs = Object.keys(EXPECTED_TEXT_BY_PATH).filter(
     (other) => other.split("?")[0] === path.split("?")[0],
   );
-  assert.ok(tabs <= coveredTabs.length, `the demo must fill each part of ${path}`);
+  assert.ok(tabCount <= coveredTabs.length, `the demo must fill each part of ${path}`);
 }
 
-// The demo's slow backend is an outlier, which isn't a current problem.
+// One demo region is always slow (an "outlier"), so these pages must not list it as a new problem.
 for (const path of ["/incidents", "/"]) {
-  const differences = page.waitForEvent("requestfinished", (request) =>
+  const differencesRequest = page.waitForEvent("requestfinished", (request) =>
     request.url().includes("/region-differences"),
   );
   await page.goto(`${BASE}/ui${path}`);
-  await differences;
-  await requireContent(path, EXPECTED_TEXT_BY_PATH[path]);
+  await differencesRequest;
+  await expectPageContent(path, EXPECTED_TEXT_BY_PATH[path]);
   assert.equal(await main.locator(".differences .outlier").count(), 0, `${path} lists an outlier`);
 }
 
@@ -109,24 +109,24 @@ for (const [name] of MONITOR_PAGES)
   );
 for (const [name, suffix, texts, allowedEmptyStates] of MONITOR_PAGES) {
   await page.goto(`${BASE}${links.get(name).split("?")[0]}${suffix}`);
-  await requireContent(`${name}${suffix}`, texts, allowedEmptyStates);
+  await expectPageContent(`${name}${suffix}`, texts, allowedEmptyStates);
 }
 
 await page.goto(`${BASE}/ui/incidents`);
 await main.getByRole("link", { name: /invoices.*\(generated\)/ }).click(WAIT_OPTIONS);
-await requireContent("a generated incident", [
+await expectPageContent("a generated incident", [
   "Status by region",
   "Elevated error rates",
   "Sample comment",
   "on-call-mail",
 ]);
 
-await page.goto(REPORT);
+await page.goto(REPORT_URL);
 const report = page.frameLocator("main iframe");
 for (const text of ["Example Shop (demo)", "Customers can check out", /^Time to recover$/])
   await report.getByText(text).first().waitFor(WAIT_OPTIONS);
 
-await page.goto(STATUS);
+await page.goto(STATUS_PAGE_URL);
 for (const text of ["Example Shop (demo)", "Card payments", "Elevated error rates"])
   await page.getByText(text).filter({ visible: true }).first().waitFor(WAIT_OPTIONS);
 await finishTest();

@@ -16,7 +16,7 @@ await callApi("POST", "/channels", {
 await callApi("POST", "/monitors", { name: "parent", target: BASE, enabled: false });
 const page = await signInAsOwner();
 
-async function saveUnchanged({ id, name }) {
+async function expectUnchangedAfterSave({ id, name }) {
   const originalMonitor = await callApi("GET", `/monitors/${id}`);
   // Navigate on the client, because a full page load for each monitor would be slow.
   await page.evaluate((path) => {
@@ -38,24 +38,24 @@ for (const [kind] of SECTIONS[0].fields[0].choices) {
     const monitor = await callApi("POST", "/monitors", spec);
     await callApi("PUT", `/monitors/${monitor.id}`, withNonDefaultValues(spec));
     // The remaining variants differ only in authentication, which the HTTP monitors already cover.
-    if (kind === "http" || variant < 2) await saveUnchanged(monitor);
+    if (kind === "http" || variant < 2) await expectUnchangedAfterSave(monitor);
   }
 }
 
-async function createFromForm(fields) {
+async function createMonitorFromForm(fields) {
   await page.goto(`${BASE}/ui/monitors/new`);
   await fillFields(page, fields);
   return saveMonitor(page, "Create monitor");
 }
 
-assert.equal((await createFromForm({ Target: " a.test/up " })).target, "https://a.test/up");
+assert.equal((await createMonitorFromForm({ Target: " a.test/up " })).target, "https://a.test/up");
 assert.equal(
-  (await createFromForm({ "Check type": "tls", Target: "b.test" })).target,
+  (await createMonitorFromForm({ "Check type": "tls", Target: "b.test" })).target,
   "b.test:443",
 );
 assert.deepEqual(
   (
-    await createFromForm({
+    await createMonitorFromForm({
       "Check type": "dns",
       Target: "c.test",
       Record: "TXT",

@@ -1,4 +1,4 @@
-// Checks that the Ctrl+K search finds every kind of resource, and pages by common keywords.
+// Checks that the Ctrl+K search finds every kind of resource, and finds pages by keyword.
 import assert from "node:assert/strict";
 import {
   BASE,
@@ -39,8 +39,8 @@ for (const [path, body] of Object.entries({
   rowIdsByQuery.set(body.name ?? body.comment, (await callApi("POST", `/${path}`, body)).id);
 
 const [agent] = (await callApi("GET", "/agents")).items;
-const me = await callApi("GET", "/me");
-rowIdsByQuery.set(`agent ${agent.host_name}`, agent.id).set(me.email, me.id);
+const currentUser = await callApi("GET", "/me");
+rowIdsByQuery.set(`agent ${agent.host_name}`, agent.id).set(currentUser.email, currentUser.id);
 
 async function openSearch(page, text) {
   await page.keyboard.press("Control+k");

@@ -1,4 +1,4 @@
-// Creates, tests, edits and deletes a three-step flow, and tests a TCP send/expect sequence.
+// Tests creating, editing and deleting a multi-step (flow) monitor, and TCP send/expect steps.
 import assert from "node:assert/strict";
 import { BASE, WAIT_OPTIONS, finishTest, auditBothViewports, signInAsOwner } from "./browser.mjs";
 import {
@@ -88,7 +88,7 @@ async function createFlow() {
   await createMonitor(page);
 }
 
-async function changeFlow() {
+async function editAndDeleteFlow() {
   await page.emulateMedia({ colorScheme: "dark" });
   await page.getByRole("link", { name: "Edit" }).click();
   await clickButton(stepGroup(3), "Move up");
@@ -123,6 +123,6 @@ async function testTcpSteps() {
 }
 
 await createFlow();
-await changeFlow();
+await editAndDeleteFlow();
 await testTcpSteps();
 await finishTest();

@@ -12,14 +12,14 @@ export const { SECTIONS } = await importFormModule("fields/index.ts");
 const { getFieldValue, appliesToKind, setFieldValue } = await importFormModule("field.ts");
 const { formatExample, parseInput, formatInput } = await importFormModule("text.ts");
 
-const pem = execFileSync(
+const keyAndCertificatePem = execFileSync(
   "openssl",
   "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -keyout -".split(
     " ",
   ),
   { encoding: "utf8", stdio: "pipe" },
 );
-const [key, certificate] = pem.split(/(?=-----BEGIN)/);
+const [key, certificate] = keyAndCertificatePem.split(/(?=-----BEGIN)/);
 
 /** Values for fields that have no example, or that determine which other fields are shown. */
 const VALUE_OVERRIDES = {
@@ -39,7 +39,7 @@ const VALUE_OVERRIDES = {
   "tls.certificate": certificate,
   "tls.key": key,
 };
-/** Mutually exclusive fields. Each variant omits one of these lists. */
+/** Fields in the first list conflict with fields in the second, so each monitor omits one list. */
 const EXCLUSIVE_FIELDS = [
   [
     "http.proxy",
@@ -60,21 +60,21 @@ const EXCLUSIVE_FIELDS = [
   ],
 ];
 /**
- * Enough variants to cover every authentication scheme, and every TCP step type that has a value.
+ * This many monitors cover every authentication scheme, and every TCP step type that has a value.
  */
-const VARIANT_COUNT = 5;
+const MONITOR_VARIANT_COUNT = 5;
 
 const fieldsForKind = (sections, kind) =>
   sections
     .flatMap(({ fields }) => fields)
     .filter((field) => appliesToKind(field, kind) && field.path !== "kind");
 
-function sampleValue(field, kind, variant, unfilledFields) {
+function chooseSampleValue(field, kind, variant, unfilledFields) {
   const { path, control, choices, steps } = field;
   if (path in VALUE_OVERRIDES) return VALUE_OVERRIDES[path];
   if (steps)
     return Array.from(
-      { length: VARIANT_COUNT },
+      { length: MONITOR_VARIANT_COUNT },
       (_, stepVariant) =>
         fillAllFields(
           { step: steps.createStep([]) },
@@ -101,7 +101,7 @@ function fillAllFields(initialValues, sections, kind, variant, unfilledFields) {
     if (EXCLUSIVE_FIELDS[variant % 2].includes(field.path) || field.isVisible?.(values) === false)
       return values;
     unfilledFields.delete(field);
-    return setFieldValue(values, field, sampleValue(field, kind, variant, unfilledFields));
+    return setFieldValue(values, field, chooseSampleValue(field, kind, variant, unfilledFields));
   }, initialValues);
 }
 
@@ -116,7 +116,7 @@ export function monitorsWithAllFields(kind) {
   const monitors = [];
   while (unfilledFields.size > 0) {
     assert.ok(
-      monitors.length < VARIANT_COUNT,
+      monitors.length < MONITOR_VARIANT_COUNT,
       `${kind} never shows ${[...unfilledFields].map(({ path }) => path)}`,
     );
     monitors.push(fillAllFields({ kind }, SECTIONS, kind, monitors.length, unfilledFields));
@@ -126,8 +126,8 @@ export function monitorsWithAllFields(kind) {
 
 const ALTERNATIVE_VALUES = { UTC: "Europe/Berlin", NOERROR: "NXDOMAIN" };
 
-function differentValue(value) {
-  if (Array.isArray(value)) return value.map(differentValue);
+function toDifferentValue(value) {
+  if (Array.isArray(value)) return value.map(toDifferentValue);
   return typeof value === "number"
     ? value - 1
     : (ALTERNATIVE_VALUES[value] ?? value.replace(/\d+/, (number) => Number(number) + 1));
@@ -148,7 +148,7 @@ export function withNonDefaultValues(values, kind = values.kind, sections = SECT
         value.map((step) => withNonDefaultValues({ step }, kind, steps.sections).step),
       );
     return defaultValue && value && ["trimmed", "number", "percentage", "list"].includes(control)
-      ? setFieldValue(updatedValues, field, differentValue(value))
+      ? setFieldValue(updatedValues, field, toDifferentValue(value))
       : updatedValues;
   }, values);
 }

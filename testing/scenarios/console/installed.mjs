@@ -1,4 +1,5 @@
-// Goes from the setup URL that the package prints to the first alert, for the `manual` campaign.
+// Tests a freshly installed package, from its setup URL to the first alert.
+// Run by `make campaign NAME=manual`.
 // The target and webhook have a private IP address, so this also runs the allowlist commands that
 // the console suggests.
 import assert from "node:assert/strict";
@@ -11,9 +12,10 @@ import { WAIT_OPTIONS, finishTest, newPage } from "./browser.mjs";
 const { ADDRESS, CONTAINER, GATEWAY, EMAIL, PASSWORD } = process.env;
 const ALERT_TIMEOUT_MS = 180_000;
 const webhookEvents = new EventEmitter();
-const nextWebhook = (type) =>
+const waitForWebhook = (type) =>
   once(webhookEvents, type, { signal: AbortSignal.timeout(ALERT_TIMEOUT_MS) });
-const runOnHost = (commands) => execFileSync("podman", ["exec", CONTAINER, "sh", "-ec", commands]);
+const runInContainer = (commands) =>
+  execFileSync("podman", ["exec", CONTAINER, "sh", "-ec", commands]);
 let targetStatus = 200;
 const server = createServer(async (request, response) => {
   if (request.method === "POST") webhookEvents.emit((await json(request)).type);
@@ -26,11 +28,11 @@ const url = `http://${GATEWAY}:${server.address().port}/`;
 
 const page = await newPage();
 const clickButton = (name) => page.getByRole("button", { name, exact: true }).click();
-const setupStep = (name) => page.locator(".step", { has: page.getByRole("heading", { name }) });
+const findSetupStep = (name) => page.locator(".step", { has: page.getByRole("heading", { name }) });
 const waitForCompletedStep = (name) =>
   page.locator(".step.ticked > h2", { hasText: name }).waitFor(WAIT_OPTIONS);
-const suggestedCommand = (name) =>
-  setupStep(name).locator(".allow pre").first().innerText(WAIT_OPTIONS);
+const readSuggestedCommand = (name) =>
+  findSetupStep(name).locator(".allow pre").first().innerText(WAIT_OPTIONS);
 
 await page.goto(ADDRESS);
 await page.getByLabel("Email").fill(EMAIL);
@@ -40,18 +42,18 @@ await waitForCompletedStep("Install an agent");
 
 await page.getByLabel("Website or API").fill(url);
 await clickButton("Start monitoring");
-runOnHost(await suggestedCommand("Add a monitor"));
+runInContainer(await readSuggestedCommand("Add a monitor"));
 await clickButton("Check now");
 await waitForCompletedStep("Add a monitor");
 
 await page.getByLabel("URL").fill(`${url}hook`);
 await clickButton("Add and send a test");
-runOnHost(
-  `sed -i '/^.egress/,/^$/ s|^#allow = .*|${await suggestedCommand("Set up notifications")}|' /etc/hyperverge/control-plane.toml; systemctl reload hyperverge-control-plane`,
+runInContainer(
+  `sed -i '/^.egress/,/^$/ s|^#allow = .*|${await readSuggestedCommand("Set up notifications")}|' /etc/hyperverge/control-plane.toml; systemctl reload hyperverge-control-plane`,
 );
 await clickButton("Resend test");
 await page.getByText("Setup complete").waitFor(WAIT_OPTIONS);
 
 targetStatus = 500;
-assert.ok(await nextWebhook("incident.opened"));
+assert.ok(await waitForWebhook("incident.opened"));
 await finishTest();

@@ -14,7 +14,7 @@ import { checkChartZoom } from "./zoom.mjs";
 
 const WRITE_ACTION_LABELS =
   /^(New monitor|Silence|Pause$|Edit|Clone|Delete|Check from|Try|Run traceroute|Acknowledge|Add|Drain|Revoke)/;
-const TITLE = "Shop (EU) <b>Home</b>";
+const MONITOR_TITLE = "Shop (EU) <b>Home</b>";
 /** Long enough for the chart to have several points to zoom into. */
 const CHART_RANGE_MS = 25_000;
 
@@ -31,13 +31,13 @@ async function openMonitor(name) {
   await page.getByRole("heading", { name }).waitFor(WAIT_OPTIONS);
 }
 
-await openMonitor(TITLE);
+await openMonitor(MONITOR_TITLE);
 await page.getByRole("button", { name: "Silence for 1h" }).click();
 await page.locator(".head").getByText("Silenced until").waitFor(WAIT_OPTIONS);
 
 await page.goto(`${BASE}/ui/`);
 for (const [name, text] of [
-  [TITLE, "silenced"],
+  [MONITOR_TITLE, "silenced"],
   ["partly", "HTTP 503"],
   ["expiring", "certificate expires soon"],
 ]) {

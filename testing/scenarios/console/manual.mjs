@@ -1,4 +1,4 @@
-// Reads the manual in the console, without signing in, and follows the help link of a page.
+// Tests that the console's built-in manual works without signing in, and that Help links open it.
 import assert from "node:assert/strict";
 import {
   BASE,
@@ -36,22 +36,22 @@ async function visitAndCollectLinks(url) {
     MOBILE_VIEWPORT.width,
     `${url} scrolls sideways`,
   );
-  return article.locator("a").evaluateAll((links) => links.map(({ href }) => href));
+  return article.locator("a").evaluateAll((linkUrls) => linkUrls.map(({ href }) => href));
 }
 
 const pageUrls = new Set([MANUAL_URL]);
-const links = new Set();
+const linkUrls = new Set();
 let imageCount = 0;
 for (const url of pageUrls) {
   for (const link of await visitAndCollectLinks(url)) {
-    links.add(link);
+    linkUrls.add(link);
     if (link.startsWith(MANUAL_URL)) pageUrls.add(link.split("#")[0]);
   }
   imageCount += await article.locator("img").count();
 }
 assert.ok(imageCount > 0);
 
-const linksOutsideManual = [...links].filter(
+const linksOutsideManual = [...linkUrls].filter(
   (link) => link.startsWith(new URL(BASE).origin) && !link.startsWith(MANUAL_URL),
 );
 assert.deepEqual(linksOutsideManual, [`${BASE}/api/v1/openapi.json`]);

@@ -1,4 +1,4 @@
-// Helpers for the monitor form, and a test server for monitors to check.
+// Provides test helpers that fill in the monitor form, and start a server for monitors to check.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";

@@ -1,5 +1,5 @@
-// On a phone, opens a notification's link, and acknowledges and silences the incident in three
-// taps. Then undoes both actions and resolves the incident.
+// Tests that a phone user can open an alert's link, and acknowledge and silence the incident, in
+// three taps. Then undoes both actions and resolves the incident.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";
@@ -15,7 +15,7 @@ import {
 import { callApi, listItems, clickAndConfirm } from "./steps.mjs";
 
 const webhookEvents = new EventEmitter();
-const nextWebhook = async (type) =>
+const waitForWebhook = async (type) =>
   (await once(webhookEvents, type, { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) }))[0];
 let targetStatus = 200;
 // This server is both the monitor's target (GET) and the webhook receiver (POST).
@@ -37,32 +37,32 @@ await callApi("POST", "/routes", {
   channels: ["pager"],
   escalate: [{ after: "30m", channels: ["manager"] }],
 });
-const policy = { flap: { changes: 2, within: "30m", settle: "10m" } };
+const flapPolicy = { flap: { changes: 2, within: "30m", settle: "10m" } };
 await callApi("POST", "/monitors", {
   name: "till",
   target: url,
   interval: "1s",
   timeout: "1s",
   labels: { team: "tills" },
-  policy,
+  policy: flapPolicy,
 });
-const openedWebhook = nextWebhook("incident.opened");
+const openedWebhook = waitForWebhook("incident.opened");
 targetStatus = 503;
 const signInPage = await signInAsOwner({
   viewport: MOBILE_VIEWPORT,
   hasTouch: true,
   isMobile: true,
 });
-const { incident_url: link } = (await openedWebhook).data;
-const incidentPath = `/incidents/${link.split("#incident-")[1]}`;
+const { incident_url: incidentUrl } = (await openedWebhook).data;
+const incidentPath = `/incidents/${incidentUrl.split("#incident-")[1]}`;
 
 // A second tab simulates the app that displays the notification.
 const page = await signInPage.context().newPage();
 await signInPage.close();
-await page.setContent(`<a href="${link}">till is down</a>`);
+await page.setContent(`<a href="${incidentUrl}">till is down</a>`);
 
 /** Taps without scrolling, so the button must be on the first screen, and nothing may cover it. */
-async function tap(name) {
+async function tapVisibleButton(name) {
   const button = page.getByRole("button", { name, exact: true });
   await button.waitFor(WAIT_OPTIONS);
   const { x, y, width, height } = await button.boundingBox();
@@ -76,10 +76,10 @@ const waitForText = (text) => page.locator("main").getByText(text).first().waitF
 
 await page.getByRole("link").tap();
 await waitForText(/manager in (29|30)m/);
-await tap("Acknowledge");
+await tapVisibleButton("Acknowledge");
 await waitForText(`Acknowledged by ${process.env.EMAIL}`);
 
-await tap("Silence for 1h");
+await tapVisibleButton("Silence for 1h");
 await waitForText("Silenced until");
 assert.equal((await callApi("GET", incidentPath)).state, "acknowledged");
 const [silence] = (await listItems("/silences?active=true")).filter((candidate) =>
@@ -93,16 +93,16 @@ await auditPage(page, "on-call-silenced");
 
 await clickAndConfirm(page, "Unacknowledge");
 await waitForText(/manager in 1h (29|30)m/);
-await tap("End silence");
+await tapVisibleButton("End silence");
 await waitForText(/manager in (29|30)m/);
 await waitForText(`Unacknowledged by ${process.env.EMAIL}`);
 
 targetStatus = 200;
 await waitForText("Recovered. Resolves automatically");
 await auditBothViewports(page, "on-call-flapping");
-const resolvedWebhook = nextWebhook("incident.resolved");
+const resolvedWebhook = waitForWebhook("incident.resolved");
 await clickAndConfirm(page, "Resolve now");
-assert.equal((await resolvedWebhook).data.incident_url, link);
+assert.equal((await resolvedWebhook).data.incident_url, incidentUrl);
 await page.locator(".head .badge", { hasText: "Resolved" }).waitFor(WAIT_OPTIONS);
 
 const actions = (await listItems("/audit-log?kind=incident")).map((entry) => entry.action);

@@ -1,4 +1,5 @@
-// Manages the agent of a single-host installation, and runs the commands that the console suggests.
+// Provides test helpers that start and stop the agent of a single-host installation, and run the
+// commands that the console suggests.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

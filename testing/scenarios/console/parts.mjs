@@ -22,7 +22,7 @@ const server = createServer(async (request, response) => {
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
 const url = `http://127.0.0.1:${server.address().port}/`;
-const nextWebhook = (kind) =>
+const waitForWebhook = (kind) =>
   once(server, `incident.${kind}`, { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) });
 
 const channel = await callApi("POST", "/channels", {
@@ -36,7 +36,7 @@ const route = await callApi("POST", "/routes", {
   match: { labels: { team: "tickets" } },
   channels: ["desk"],
 });
-const openedWebhook = nextWebhook("opened");
+const openedWebhook = waitForWebhook("opened");
 await callApi("POST", "/monitors", {
   name: "tickets-api",
   target: url,
@@ -56,7 +56,7 @@ async function pickerPrefersExistingMonitor() {
 }
 
 async function unmatchedWindowShowsDurationAndWarning() {
-  const times = {
+  const windowSchedule = {
     starts_at: "2099-07-15T02:00:00Z",
     ends_at: "2099-07-15T03:30:00Z",
     repeats: { monthly: ["15"], time_zone: "UTC" },
@@ -64,7 +64,7 @@ async function unmatchedWindowShowsDurationAndWarning() {
   await callApi("POST", "/maintenance-windows", {
     name: "Patching",
     matchers: { monitors: ["tickets"] },
-    ...times,
+    ...windowSchedule,
   });
   await page.reload();
   for (const text of ["of each month, for 1h 30m", "currently has no effect"])
@@ -103,7 +103,7 @@ async function renamedChannelReceivesRecovery() {
   await listRow("help-desk").waitFor();
   assert.deepEqual((await callApi("GET", `/routes/${route.id}`)).channels, ["help-desk"]);
 
-  const resolvedWebhook = nextWebhook("resolved");
+  const resolvedWebhook = waitForWebhook("resolved");
   targetStatus = 200;
   await resolvedWebhook;
   assert.deepEqual(

@@ -1,4 +1,4 @@
-// Sets up email and required 2FA, and follows the readiness checklist.
+// Tests the email settings, mandatory 2FA, and the links in the production readiness checklist.
 // Run by testing/harness/fleet/test_production.py.
 import { execFileSync } from "node:child_process";
 import { json } from "node:stream/consumers";

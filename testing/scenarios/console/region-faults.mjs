@@ -11,9 +11,9 @@ const MAX_CLICKS = 2;
 const LONG_WAIT_OPTIONS = { timeout: 90_000 };
 /** A zone with a half-hour offset, so that a time shown in the wrong zone is detected. */
 const TIME_ZONE = "Asia/Kolkata";
-const IS_CAMPAIGN = "HYPERVERGE_TEST_CAMPAIGN" in process.env;
+const IS_CAMPAIGN_RUN = "HYPERVERGE_TEST_CAMPAIGN" in process.env;
 
-const pages = {
+const pagesByDevice = {
   desktop: await signInAsOwner({ timezoneId: TIME_ZONE }),
   phone: await signInAsOwner({
     timezoneId: TIME_ZONE,
@@ -48,29 +48,29 @@ async function waitForVisible(page, locator) {
   return locator.first();
 }
 
-for (const [device, page] of Object.entries(pages)) {
+for (const [device, page] of Object.entries(pagesByDevice)) {
   await page.bringToFront();
-  const difference = await waitForVisible(
+  const differenceLine = await waitForVisible(
     page,
     page.locator(".differences p", { hasText: new RegExp(`^${region}: .*${expectedSummary}`) }),
   );
-  const summary = await difference.innerText();
+  const summary = await differenceLine.innerText();
   const detectionSeconds = (Date.now() - (start.earliest + start.latest) / 2) / 1000;
-  const displayedStart = new Date(await difference.locator("time").getAttribute("datetime"));
+  const displayedStart = new Date(await differenceLine.locator("time").getAttribute("datetime"));
   assert.ok(
     displayedStart >= start.earliest && displayedStart <= start.latest,
     `the fault did not begin at ${displayedStart.toISOString()}`,
   );
   assert.equal(
-    await difference.locator("time").innerText(),
+    await differenceLine.locator("time").innerText(),
     displayedStart.toLocaleTimeString("en-GB", { timeZone: TIME_ZONE }),
   );
-  if (IS_CAMPAIGN) await auditPage(page, `${name}-${device}-start`);
+  if (IS_CAMPAIGN_RUN) await auditPage(page, `${name}-${device}-start`);
   for (const link of clicks)
     await page.locator("main").getByRole("link", { name: link }).first().click(LONG_WAIT_OPTIONS);
   for (const text of expectedDetails)
     await waitForVisible(page, page.getByText(new RegExp(text, "i")));
-  if (IS_CAMPAIGN && clicks.length > 0) await auditPage(page, `${name}-${device}-cause`);
+  if (IS_CAMPAIGN_RUN && clicks.length > 0) await auditPage(page, `${name}-${device}-cause`);
   console.log(
     `${name}, ${device}, ${clicks.length} clicks${device === "desktop" ? `, after ${detectionSeconds.toFixed(0)} s` : ""}: ${summary}`,
   );

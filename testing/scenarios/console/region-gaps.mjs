@@ -1,5 +1,5 @@
-// Checks how the console explains lasting differences between regions.
-// testing/harness/fleet/test_region_gaps.py sends the situations on stdin.
+// Tests that the console shows why one region is consistently slower, for example DNS or TLS.
+// testing/harness/fleet/test_region_gaps.py sends each monitor's slow region and causes on stdin.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
 import {
@@ -16,7 +16,7 @@ const CAUSE_LABELS = { dns: "DNS", tls: "TLS", wait: "waiting", transfer: "downl
 const { situations } = await json(process.stdin);
 const page = await signInAsOwner();
 
-async function checkGapLabel(container, { name, causes }) {
+async function expectCauseLabel(container, { name, causes }) {
   const hasText = causes.map((cause) => CAUSE_LABELS[cause] ?? cause).join(", ");
   await container.locator(".region-gap", { hasText }).waitFor(WAIT_OPTIONS);
   const isHighlighted = (await container.locator(".actionable").count()) > 0;
@@ -28,7 +28,7 @@ assert.equal(await page.locator(".differences").count(), 0);
 
 await page.goto(`${BASE}/ui/regions`);
 for (const situation of situations)
-  await checkGapLabel(page.locator(".compared tr", { hasText: situation.name }), situation);
+  await expectCauseLabel(page.locator(".compared tr", { hasText: situation.name }), situation);
 await page.locator(".differences .outlier").first().waitFor(WAIT_OPTIONS);
 await auditBothViewports(page, "gaps-grid");
 
@@ -36,7 +36,7 @@ for (const situation of situations) {
   const { name, region, causes, isOutlier } = situation;
   await page.goto(`${BASE}/ui/monitors/${name}`);
   const row = page.locator(".phase-comparison li").first();
-  await checkGapLabel(row, situation);
+  await expectCauseLabel(row, situation);
   assert.equal(await row.locator("b").innerText(), region);
   assert.deepEqual(
     await row.locator("small").allInnerTexts(),
@@ -51,6 +51,6 @@ await auditBothViewports(page, "gaps-monitor");
 const outlier = situations.find(({ isOutlier }) => isOutlier);
 await page.goto(`${BASE}/ui/regions/${outlier.region}`);
 await page.locator(".differences .outlier", { hasText: outlier.name }).waitFor(WAIT_OPTIONS);
-await checkGapLabel(page.locator(".figures tr", { hasText: outlier.name }), outlier);
+await expectCauseLabel(page.locator(".figures tr", { hasText: outlier.name }), outlier);
 await auditBothViewports(page, "gaps-region");
 await finishTest();

@@ -12,7 +12,7 @@ import {
 } from "./browser.mjs";
 
 const MAX_QUANTILE_ERROR = 0.02;
-/** Allows for two check intervals plus the page load. */
+/** The displayed duration of a slowdown may be off by two check intervals plus the page load. */
 const DURATION_TOLERANCE_SECONDS = 12;
 
 const {
@@ -25,7 +25,7 @@ const {
   quantiles,
 } = await json(process.stdin);
 const monitorUrl = `${BASE}/ui/monitors/${monitor}?${new URLSearchParams(period)}`;
-const toMillis = (text) => Number.parseFloat(text) * (text.endsWith(" ms") ? 1 : 1000);
+const parseDurationMs = (text) => Number.parseFloat(text) * (text.endsWith(" ms") ? 1 : 1000);
 
 async function checkMonitorPage(page) {
   await page.goto(monitorUrl);
@@ -42,13 +42,16 @@ async function checkMonitorPage(page) {
   );
   assert.match(statusText, new RegExp(`No data from ${offlineRegion}`));
 
-  const row = (region) => page.locator(".figures tr", { hasText: region });
-  assert.match(await row(offlineRegion).locator(".now").innerText(WAIT_OPTIONS), /No data for/);
+  const regionRow = (region) => page.locator(".figures tr", { hasText: region });
+  assert.match(
+    await regionRow(offlineRegion).locator(".now").innerText(WAIT_OPTIONS),
+    /No data for/,
+  );
   let maxError = 0;
   for (const [region, expected] of Object.entries(quantiles)) {
     for (const [quantile, ms] of Object.entries(expected)) {
-      const displayedText = await row(region).locator(`[data-label=${quantile}]`).innerText();
-      maxError = Math.max(maxError, Math.abs(toMillis(displayedText) / ms - 1));
+      const displayedText = await regionRow(region).locator(`[data-label=${quantile}]`).innerText();
+      maxError = Math.max(maxError, Math.abs(parseDurationMs(displayedText) / ms - 1));
       assert.ok(
         maxError <= MAX_QUANTILE_ERROR,
         `${quantile} of ${region} is ${ms} ms, and the page shows ${displayedText}`,
@@ -86,7 +89,7 @@ async function checkComparisonPage(page) {
   }
 }
 
-const views = [
+const pagesToAudit = [
   ["start", `${BASE}/ui/`, ".differences"],
   ["compare", `${BASE}/ui/regions`, ".tile"],
   ["quantile", `${BASE}/ui/regions?by=p95`, ".tile"],
@@ -99,7 +102,7 @@ for (const [size, options] of [
 ]) {
   for (const colorScheme of ["light", "dark"]) {
     const page = await signInAsOwner({ ...options, colorScheme });
-    for (const [name, url, readySelector] of views) {
+    for (const [name, url, readySelector] of pagesToAudit) {
       await page.goto(url);
       await page.locator(readySelector).first().waitFor(WAIT_OPTIONS);
       await auditPage(page, `thirty-${name}-${size}-${colorScheme}`);

@@ -1,4 +1,4 @@
-// Adds an outage as a correction, and checks that it appears in an SLO and a report.
+// Tests that a manually added outage (an uptime correction) appears in an SLO and a report.
 // Run by testing/harness/fleet/test_report_pages.py.
 import assert from "node:assert/strict";
 import { json, text } from "node:stream/consumers";
@@ -12,9 +12,9 @@ import {
 } from "./browser.mjs";
 import { clickAndConfirm } from "./steps.mjs";
 
-const REASON = "Orders <i>failed</i>";
-const daysFromToday = (days) => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
-const OUTAGE_DATE = daysFromToday(-2);
+const CORRECTION_REASON = "Orders <i>failed</i>";
+const isoDateInDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
+const OUTAGE_DATE = isoDateInDays(-2);
 
 const page = await signInAsOwner({ timezoneId: "Asia/Kolkata" });
 const viewerPage = await inviteAndSignIn(page, "viewer");
@@ -24,13 +24,13 @@ const pressButton = (name, scope = page) =>
   scope.getByRole("button", { name, exact: true }).press("Enter");
 const waitForText = (expectedText, scope = page) =>
   scope.getByText(expectedText).first().waitFor(WAIT_OPTIONS);
-const field = (label) => page.getByLabel(new RegExp(`^${label}`)).first();
+const findField = (label) => page.getByLabel(new RegExp(`^${label}`)).first();
 
 async function fillFields(values) {
-  for (const [label, value] of Object.entries(values)) await field(label).fill(value);
+  for (const [label, value] of Object.entries(values)) await findField(label).fill(value);
 }
 
-async function download(format) {
+async function downloadReport(format) {
   const [file] = await Promise.all([page.waitForEvent("download"), pressButton(format)]);
   return text(await file.createReadStream());
 }
@@ -44,11 +44,15 @@ async function expectReadOnlyForViewer(expectedText) {
 await page.goto(`${BASE}/ui/monitors/${monitor}`);
 await pressButton("Add a correction");
 await pressButton("Add an outage");
-await fillFields({ From: `${OUTAGE_DATE}T23:00`, Until: `${OUTAGE_DATE}T23:30`, Reason: REASON });
+await fillFields({
+  From: `${OUTAGE_DATE}T23:00`,
+  Until: `${OUTAGE_DATE}T23:30`,
+  Reason: CORRECTION_REASON,
+});
 await auditBothViewports(page, "correction-form");
 
 await pressButton("Create correction");
-await waitForText(REASON);
+await waitForText(CORRECTION_REASON);
 await waitForText("measured 100%");
 
 await page.getByRole("link", { name: "SLOs" }).click();
@@ -80,13 +84,13 @@ await waitForText("Ordering");
 await expectReadOnlyForViewer("Ordering");
 
 await page.getByRole("link", { name: "Reports" }).click();
-await field("Period").selectOption("");
+await findField("Period").selectOption("");
 await fillFields({ "Start date": OUTAGE_DATE, "End date": OUTAGE_DATE });
 await pressButton("Show report");
 const report = page.frameLocator("iframe");
-assert.equal(JSON.parse(await download("JSON")).total.time.down, 30 * 60);
+assert.equal(JSON.parse(await downloadReport("JSON")).total.time.down, 30 * 60);
 
-await fillFields({ "End date": daysFromToday(2) });
+await fillFields({ "End date": isoDateInDays(2) });
 await pressButton("Show report");
 await waitForText(target, report);
 await page.getByLabel("Customer-facing").check();
@@ -96,11 +100,11 @@ await pressButton("Show report");
 await waitForText("Customer report");
 await waitForText("Service 1", page.getByRole("alert"));
 await page.reload();
-await waitForText(REASON, report);
+await waitForText(CORRECTION_REASON, report);
 
 await page.getByLabel("Table to export as CSV").selectOption("corrections");
 for (const format of ["HTML", "CSV", "JSON"]) {
-  const file = await download(format);
+  const file = await downloadReport(format);
   assert.deepEqual(
     ["Orders", "shop-origin", target].map((expectedText) => file.includes(expectedText)),
     [true, false, false],
@@ -116,7 +120,7 @@ await fillFields({ Name: "monthly", Recipients: "sla@example.com; billing@exampl
 await pressButton("Create schedule");
 await clickAndConfirm(page, "Send now");
 await pressButton("Edit");
-await field("Every").selectOption("week");
+await findField("Every").selectOption("week");
 await auditBothViewports(page, "report-schedules");
 
 await pressButton("Save");
@@ -126,7 +130,7 @@ await clickAndConfirm(page, "Delete");
 await waitForText("No scheduled reports yet.");
 
 await pressButton("Corrections");
-await expectReadOnlyForViewer(REASON);
+await expectReadOnlyForViewer(CORRECTION_REASON);
 await auditBothViewports(page, "corrections");
 await clickAndConfirm(page, "Delete");
 await waitForText("No uptime corrections.");

@@ -1,4 +1,4 @@
-// Named secrets in the console: create, use, rotate, change and delete them, in each role.
+// Tests creating, using, rotating, editing and deleting secrets in the console, in each role.
 //
 // The control plane must allow `file:` sources in SECRETS_DIR, and refresh them every second.
 import assert from "node:assert/strict";
@@ -21,9 +21,9 @@ const MULTILINE_SECRET = "first line of a key\nsecond line of a key";
 const TOKEN = "first-token-of-the-shop";
 const ROTATED_TOKEN = "second-token-of-the-shop";
 /** Emits the `Authorization` header of each request. */
-const authHeaders = new EventEmitter();
+const authHeaderEvents = new EventEmitter();
 const shopOrigin = await startJsonServer(({ url, headers: { authorization } }) => {
-  authHeaders.emit(String(authorization));
+  authHeaderEvents.emit(String(authorization));
   return url === "/hook" ||
     [TOKEN, ROTATED_TOKEN].some((token) => authorization === `Bearer ${token}`)
     ? {}
@@ -55,15 +55,16 @@ async function createSecrets(page) {
   assert.match(await fieldError(page, "Name"), /letters, digits/);
 
   const value = page.locator("textarea");
-  const maskStyle = () => value.evaluate((element) => getComputedStyle(element).webkitTextSecurity);
-  assert.deepEqual([await value.inputValue(), await maskStyle()], [MULTILINE_SECRET, "disc"]);
+  const readMaskStyle = () =>
+    value.evaluate((element) => getComputedStyle(element).webkitTextSecurity);
+  assert.deepEqual([await value.inputValue(), await readMaskStyle()], [MULTILINE_SECRET, "disc"]);
   await auditBothViewports(page, "secrets-refused");
 
   await page.getByLabel("Show what I type").check();
-  assert.equal(await maskStyle(), "none");
+  assert.equal(await readMaskStyle(), "none");
   await addSecret(page, { Name: "UNUSED" });
   await secretRow(page, "UNUSED").waitFor(WAIT_OPTIONS);
-  assert.deepEqual([await value.inputValue(), await maskStyle()], ["", "disc"]);
+  assert.deepEqual([await value.inputValue(), await readMaskStyle()], ["", "disc"]);
 
   await addSecret(page, { Name: "SHOP", "Allowed hosts": shopOrigin, Value: TOKEN });
   await secretRow(page, "SHOP").waitFor(WAIT_OPTIONS);
@@ -79,7 +80,7 @@ async function createSecrets(page) {
   await secretRow(page, "HOOK").getByText(`file:${SECRET_FILE}`).waitFor(WAIT_OPTIONS);
 }
 
-async function useInMonitor(page) {
+async function useSecretInMonitor(page) {
   await clickButton(secretRow(page, "SHOP"), "Copy reference");
   await page.getByText("Copied").waitFor(WAIT_OPTIONS);
   const reference = await page.evaluate(() => navigator.clipboard.readText());
@@ -111,7 +112,7 @@ async function useInMonitor(page) {
   );
 }
 
-async function useInChannel(page) {
+async function useSecretInChannel(page) {
   await page.getByRole("link", { name: "Notifications" }).click();
   await page.getByText("Add a channel").click();
   await clickButton(page, "Slack webhook");
@@ -127,7 +128,7 @@ async function useInChannel(page) {
   await page.getByText("on-call: test delivered").waitFor(WAIT_OPTIONS);
 }
 
-async function expectButtons(page, name, buttons) {
+async function expectSecretButtons(page, name, buttons) {
   await secretRow(page, name)
     .getByRole("button", { name: buttons.at(-1) })
     .waitFor(WAIT_OPTIONS);
@@ -137,43 +138,43 @@ async function expectButtons(page, name, buttons) {
 async function rotateAsEditor(ownerPage) {
   const page = await inviteAndSignIn(ownerPage, "editor");
   await openSecretsPage(page);
-  await expectButtons(page, "SHOP", ["Copy reference", "Rotate"]);
-  await expectButtons(page, "HOOK", ["Copy reference"]);
+  await expectSecretButtons(page, "SHOP", ["Copy reference", "Rotate"]);
+  await expectSecretButtons(page, "HOOK", ["Copy reference"]);
   assert.equal(await page.getByText("Add a secret").count(), 0);
   await clickButton(secretRow(page, "SHOP"), "Rotate");
   await page.getByLabel("Value").fill(ROTATED_TOKEN);
   await clickButton(page, "Save");
   await page.getByText("Secret rotated.").waitFor(WAIT_OPTIONS);
-  await once(authHeaders, `Bearer ${ROTATED_TOKEN}`, {
+  await once(authHeaderEvents, `Bearer ${ROTATED_TOKEN}`, {
     signal: AbortSignal.timeout(WAIT_OPTIONS.timeout),
   });
 }
 
-async function readAsViewer(ownerPage) {
+async function viewSecretsAsViewer(ownerPage) {
   const page = await inviteAndSignIn(ownerPage, "viewer");
   await page.goto(`${BASE}/ui/secrets`, { waitUntil: "networkidle" });
-  await expectButtons(page, "SHOP", ["Copy reference"]);
+  await expectSecretButtons(page, "SHOP", ["Copy reference"]);
   assert.equal(await page.getByText("Add a secret").count(), 0);
 }
 
-async function changeAndDelete(page) {
+async function editAndDeleteSecrets(page) {
   const staleTab = await page.context().newPage();
   for (const tab of [page, staleTab]) {
     await openSecretsPage(tab);
     await clickButton(secretRow(tab, "SHOP"), "Edit");
   }
 
-  const save = async (tab, hosts) => {
+  const saveAllowedHosts = async (tab, hosts) => {
     await secretRow(tab, "SHOP").getByLabel("Allowed hosts").fill(hosts);
     await clickButton(tab, "Save");
   };
-  await save(page, "other.example.com");
+  await saveAllowedHosts(page, "other.example.com");
   assert.match(await fieldError(page, "Allowed hosts"), /shop/);
   await auditBothViewports(page, "secrets-change");
 
-  await save(page, `${shopOrigin}, *.example.com`);
+  await saveAllowedHosts(page, `${shopOrigin}, *.example.com`);
   await secretRow(page, "SHOP").locator("dd", { hasText: "*.example.com" }).waitFor(WAIT_OPTIONS);
-  await save(staleTab, shopOrigin);
+  await saveAllowedHosts(staleTab, shopOrigin);
   await staleTab
     .getByText("Someone else changed this while you were editing.")
     .waitFor(WAIT_OPTIONS);
@@ -214,11 +215,11 @@ async function missingSourceOpensIncident(page) {
 const ownerPage = await signInAsOwner({ permissions: ["clipboard-read", "clipboard-write"] });
 for (const step of [
   createSecrets,
-  useInMonitor,
-  useInChannel,
+  useSecretInMonitor,
+  useSecretInChannel,
   rotateAsEditor,
-  readAsViewer,
-  changeAndDelete,
+  viewSecretsAsViewer,
+  editAndDeleteSecrets,
   missingSourceOpensIncident,
 ])
   await step(ownerPage);

@@ -19,9 +19,9 @@ const GROUPING_WAIT_OPTIONS = { timeout: 90_000 };
 
 // Sign in first, because loading the console can make checks time out on a busy machine.
 const page = await signInAsOwner({ timezoneId: "UTC" });
-let isBroken = false;
+let isTargetDown = false;
 const shopOrigin = await startJsonServer(({ method }) =>
-  isBroken && method === "GET" ? null : {},
+  isTargetDown && method === "GET" ? null : {},
 );
 await callApi("POST", "/channels", { name: "pager", kind: "webhook", config: { url: shopOrigin } });
 for (let number = 0; number < MONITOR_COUNT; number += 1) {
@@ -33,28 +33,28 @@ for (let number = 0; number < MONITOR_COUNT; number += 1) {
     runbook: RUNBOOK_URL,
   });
 }
-const expectCount = (selector, count) =>
+const expectElementCount = (selector, count) =>
   page.waitForFunction(
     ([query, length]) => document.querySelectorAll(query).length === length,
     [selector, count],
     WAIT_OPTIONS,
   );
 
-async function dashboardShowsOneCause() {
+async function dashboardShowsOneBanner() {
   await page.getByText(`All ${MONITOR_COUNT} monitors are up`).waitFor(WAIT_OPTIONS);
-  isBroken = true;
+  isTargetDown = true;
   await page
     .locator(".banner.down", { hasText: "shop-2 and 3 more · Alert sent · Not acknowledged" })
     .waitFor(GROUPING_WAIT_OPTIONS);
-  await expectCount(".banner, .differences > li", 1);
-  await expectCount(".matrix .row:not(.top)", 1);
+  await expectElementCount(".banner, .differences > li", 1);
+  await expectElementCount(".matrix .row:not(.top)", 1);
   await auditBothViewports(page, "cause-dashboard");
 
   await page.getByLabel("Select all").check();
   await page.getByText(`${MONITOR_COUNT} monitors selected`).waitFor();
   await clickButton(page, "Clear selection");
   await page.getByRole("button", { name: `Show ${MONITOR_COUNT} monitors` }).click();
-  await expectCount(".matrix .name a", MONITOR_COUNT);
+  await expectElementCount(".matrix .name a", MONITOR_COUNT);
 }
 
 async function monitorPageLinksToIncidentDetails() {
@@ -112,25 +112,25 @@ async function signInReturnsToIncident(incidentId) {
 }
 
 async function incidentListCollapsesAndFilters() {
-  const noMatches = page.getByText("No incidents match these filters.");
+  const noMatchesMessage = page.getByText("No incidents match these filters.");
   await page.goto(`${BASE}/ui/incidents`);
-  await expectCount(".incident-list li", 1);
+  await expectElementCount(".incident-list li", 1);
   await page.getByText(`Show ${MONITOR_COUNT} incidents`).click();
-  await expectCount(".members li", MONITOR_COUNT);
+  await expectElementCount(".members li", MONITOR_COUNT);
   assert.equal(await page.getByText("No alert sent").count(), 0);
   await auditBothViewports(page, "cause-list");
 
   await page.getByLabel("Search incidents").fill("warehouse");
-  await noMatches.waitFor(WAIT_OPTIONS);
+  await noMatchesMessage.waitFor(WAIT_OPTIONS);
   await page.getByLabel("Search incidents").fill("shop-3");
-  await expectCount(".incident-list li", 1);
+  await expectElementCount(".incident-list li", 1);
 
   await page.getByLabel("To", { exact: true }).fill("2020-01-01");
   await page.reload();
-  await noMatches.waitFor(WAIT_OPTIONS);
+  await noMatchesMessage.waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByLabel("Search incidents").inputValue(), "shop-3");
   await page.getByLabel("To", { exact: true }).fill(new Date().toISOString().slice(0, 10));
-  await expectCount(".incident-list li", 1);
+  await expectElementCount(".incident-list li", 1);
 }
 
 async function groupIsAcknowledgedFromItsRow() {
@@ -143,7 +143,7 @@ async function groupIsAcknowledgedFromItsRow() {
     .waitFor(WAIT_OPTIONS);
 }
 
-await dashboardShowsOneCause();
+await dashboardShowsOneBanner();
 const incidentId = await monitorPageLinksToIncidentDetails();
 await unsilencingEndsEverySilence(incidentId);
 await signInReturnsToIncident(incidentId);

@@ -1,7 +1,7 @@
 // Checks that the dashboard shows each problem with its location and start time, and tests sorting.
 //
-// testing/harness/fleet/test_start_page.py causes each situation, and then describes it in a line
-// of JSON on stdin.
+// testing/harness/fleet/test_start_page.py injects each problem, such as an outage, and then sends
+// the expected values as a line of JSON on stdin.
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
 import {
@@ -16,7 +16,7 @@ const LONG_WAIT_OPTIONS = { timeout: 90_000 };
 /**
  * The displayed start time can be up to one agent heartbeat early, or one notification delay late.
  */
-const TOLERANCE_MS = 20_000;
+const START_TIME_TOLERANCE_MS = 20_000;
 
 const page = await signInAsOwner();
 const statusSection = page.getByRole("region", { name: "Current status" });
@@ -27,7 +27,7 @@ const waitForRegionTile = (region, state, text) =>
     .waitFor(LONG_WAIT_OPTIONS);
 
 /** Waits for a status line that contains `text`, and checks the start time that it shows. */
-async function expectProblem(selector, text, startedAt) {
+async function expectStatusLine(selector, text, startedAt) {
   const line = statusSection.locator(selector, { hasText: text }).first();
   await line.waitFor(LONG_WAIT_OPTIONS).catch(async (error) => {
     throw new Error(`No ${selector} says ${text}:\n${await page.locator("main").innerText()}`, {
@@ -37,7 +37,7 @@ async function expectProblem(selector, text, startedAt) {
 
   const displayedStart = await line.locator("time").first().getAttribute("datetime");
   assert.ok(
-    Math.abs(Date.parse(displayedStart) - startedAt) < TOLERANCE_MS,
+    Math.abs(Date.parse(displayedStart) - startedAt) < START_TIME_TOLERANCE_MS,
     `${text} did not begin at ${displayedStart}`,
   );
   assert.equal(await statusSection.locator(".banner.up").count(), 0);
@@ -63,12 +63,12 @@ async function expectHealthy({ name: region }) {
 }
 
 async function expectSlowRegion({ name: region, startedAt }) {
-  await expectProblem(".differences .degraded", new RegExp(`${region}: .*normally`), startedAt);
+  await expectStatusLine(".differences .degraded", new RegExp(`${region}: .*normally`), startedAt);
   await waitForRegionTile(region, "degraded", "Slow");
 }
 
 async function expectOutage({ name: region, startedAt }) {
-  await expectProblem(".banner.down", new RegExp(`login is down.*${region}`), startedAt);
+  await expectStatusLine(".banner.down", new RegExp(`login is down.*${region}`), startedAt);
   await waitForRegionTile(region, "down", "1 down");
   await page
     .locator(".matrix .row.down", { hasText: "Down for" })
@@ -77,10 +77,10 @@ async function expectOutage({ name: region, startedAt }) {
 }
 
 const expectFailingChannel = ({ name: channel, startedAt }) =>
-  expectProblem(".banner.degraded", `Notifications to ${channel} are failing`, startedAt);
+  expectStatusLine(".banner.degraded", `Notifications to ${channel} are failing`, startedAt);
 
 async function expectOfflineRegion({ name: region, startedAt }) {
-  await expectProblem(
+  await expectStatusLine(
     ".banner.degraded",
     new RegExp(`${region}.* offline|offline.* ${region}`),
     startedAt,
@@ -94,7 +94,7 @@ async function expectOfflineRegion({ name: region, startedAt }) {
 }
 
 async function checkSorting({ name: region }) {
-  const expectOrder = (names) =>
+  const expectMonitorOrder = (names) =>
     page.waitForFunction(
       (expectedNames) =>
         [...document.querySelectorAll(".matrix .name a")].map((link) => link.textContent).join() ===
@@ -102,7 +102,7 @@ async function checkSorting({ name: region }) {
       names,
       LONG_WAIT_OPTIONS,
     );
-  await expectOrder("login,cart");
+  await expectMonitorOrder("login,cart");
 
   const sortCases = [
     ["Monitor", "name", "cart,login"],
@@ -113,17 +113,17 @@ async function checkSorting({ name: region }) {
   ];
   for (const [column, sort, names] of sortCases) {
     await page.getByRole("columnheader").getByRole("button", { name: column }).press("Enter");
-    await expectOrder(names);
+    await expectMonitorOrder(names);
     assert.equal(new URL(page.url()).searchParams.get("sort"), sort);
   }
 
   await page.reload();
-  await expectOrder("cart,login");
+  await expectMonitorOrder("cart,login");
   await page
     .getByRole("group", { name: "Status" })
     .getByRole("button", { name: "Down" })
     .press("Enter");
-  await expectOrder("login");
+  await expectMonitorOrder("login");
 
   await page.goto(`${BASE}/ui/compare?range=1h`);
   await page.locator(".tile.down", { hasText: "Down now" }).first().waitFor(LONG_WAIT_OPTIONS);

@@ -21,16 +21,16 @@ import {
 import { callApi, listItems, clickButton } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
-const MAX_CLICKS = 12;
-const receiver = new EventEmitter();
+const MAX_ONBOARDING_CLICKS = 12;
+const webhookEvents = new EventEmitter();
 const webhookOrigin = await startJsonServer(({ body }) => ({
-  heard: receiver.emit("message", JSON.parse(body)),
+  heard: webhookEvents.emit("message", JSON.parse(body)),
 }));
-const nextMessage = async () =>
-  (await once(receiver, "message", { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) }))[0];
-let isBroken = false;
-const target = await startJsonServer(() => (isBroken ? undefined : {}));
-const setupStep = (page, name) =>
+const waitForWebhook = async () =>
+  (await once(webhookEvents, "message", { signal: AbortSignal.timeout(WAIT_OPTIONS.timeout) }))[0];
+let isTargetDown = false;
+const target = await startJsonServer(() => (isTargetDown ? undefined : {}));
+const findSetupStep = (page, name) =>
   page.locator(".step", { has: page.getByRole("heading", { name }) });
 const waitForCompletedStep = (page, name) =>
   page.locator(".step.ticked > h2", { hasText: name }).waitFor(WAIT_OPTIONS);
@@ -68,7 +68,7 @@ async function wrongSetupCodeIsRejected() {
   await page.context().close();
 }
 
-async function register(page) {
+async function registerFirstAccount(page) {
   await page.goto(await readSetupFile("address"));
   await page.getByText("Create the first account").waitFor();
   assert.equal(new URL(page.url()).hash, "");
@@ -87,7 +87,7 @@ async function addFirstMonitor(page) {
   await clickButton(page, "Start monitoring");
   await page.getByText("127.0.0.1 is a private address").waitFor(WAIT_OPTIONS);
   await auditBothViewports(page, "start-2-private-target");
-  await runOnAgentHost(await copyToClipboard(setupStep(page, "Add a monitor")));
+  await runOnAgentHost(await copyToClipboard(findSetupStep(page, "Add a monitor")));
   await clickButton(page, "Check now");
   await waitForCompletedStep(page, "Add a monitor");
 }
@@ -98,24 +98,24 @@ async function sendTestNotification(page) {
   await page.getByText("Notifications to private addresses are blocked").waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByText("Setup complete").count(), 0);
   await auditBothViewports(page, "start-3-private-receiver");
-  await setEgressAllowlist(await copyToClipboard(setupStep(page, "Set up notifications")));
-  const [message] = await Promise.all([nextMessage(), clickButton(page, "Resend test")]);
+  await setEgressAllowlist(await copyToClipboard(findSetupStep(page, "Set up notifications")));
+  const [message] = await Promise.all([waitForWebhook(), clickButton(page, "Resend test")]);
   assert.match(message.type, /test/);
   await page.getByText("Setup complete").waitFor();
   await auditBothViewports(page, "start-4-ready");
 }
 
 async function triggerAlert(page) {
-  isBroken = true;
+  isTargetDown = true;
   const [{ id }] = await listItems("/monitors");
   // Run two checks on demand, instead of waiting for a scheduled check and its confirmation.
-  const check = () => callApi("POST", `/monitors/${id}/check`);
-  const [alert] = await Promise.all([nextMessage(), check().then(check)]);
+  const runCheck = () => callApi("POST", `/monitors/${id}/check`);
+  const [alert] = await Promise.all([waitForWebhook(), runCheck().then(runCheck)]);
   assert.equal(alert.type, "incident.opened");
-  await setupStep(page, "Add a monitor").locator(".badge.down").waitFor(WAIT_OPTIONS);
+  await findSetupStep(page, "Add a monitor").locator(".badge.down").waitFor(WAIT_OPTIONS);
 }
 
-/** The open form must show a new region, even though no monitor update announces it. */
+/** An open monitor form must list a newly created region, even if no monitor has changed. */
 async function formShowsNewRegion(page) {
   await callApi("DELETE", `/monitors/${(await listItems("/monitors"))[0].id}`);
   await page.goto(`${BASE}/ui/monitors/new`);
@@ -173,7 +173,7 @@ async function newMonitorIsNeverUpWithoutChecks(page) {
       characterData: true,
     });
   });
-  isBroken = false;
+  isTargetDown = false;
   await page.getByLabel("Target").fill(target);
   await clickButton(page, "Create monitor");
   await page.locator(".head .badge.up").waitFor(WAIT_OPTIONS);
@@ -199,12 +199,12 @@ async function installCommandCanBeCopied(page) {
 
 await wrongSetupCodeIsRejected();
 const page = await newPage({ permissions: ["clipboard-read"] });
-const counts = { clicks: 0, loads: 0 };
+const interactionCounts = { clicks: 0, loads: 0 };
 page.on("load", () => {
-  counts.loads += 1;
+  interactionCounts.loads += 1;
 });
 await page.exposeFunction("countClick", () => {
-  counts.clicks += 1;
+  interactionCounts.clicks += 1;
 });
 await page.addInitScript(() => {
   addEventListener("pointerdown", () => globalThis.countClick());
@@ -212,11 +212,13 @@ await page.addInitScript(() => {
   globalThis.clipboard = navigator.clipboard;
   delete Navigator.prototype.clipboard;
 });
-for (const runStep of [register, addFirstMonitor, sendTestNotification, triggerAlert])
+for (const runStep of [registerFirstAccount, addFirstMonitor, sendTestNotification, triggerAlert])
   await runStep(page);
 assert.ok(
-  counts.clicks > 0 && counts.clicks <= MAX_CLICKS && counts.loads === 1,
-  JSON.stringify(counts),
+  interactionCounts.clicks > 0 &&
+    interactionCounts.clicks <= MAX_ONBOARDING_CLICKS &&
+    interactionCounts.loads === 1,
+  JSON.stringify(interactionCounts),
 );
 for (const runStep of [
   formShowsNewRegion,

@@ -17,7 +17,7 @@ import {
 import { clickAndConfirm, typeExamples } from "./steps.mjs";
 
 const { EMAIL, PASSWORD } = process.env;
-const PUBLIC_URL = `${BASE}/status/store`;
+const STATUS_PAGE_URL = `${BASE}/status/store`;
 const XSS_SCRIPT = "top.ran=true";
 const XSS_LOGO = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 9 9" onload="${XSS_SCRIPT}"><script>${XSS_SCRIPT}</script><path d="M0 9l4.5-9L9 9z" fill="teal"/></svg>`;
 const XSS_MARKDOWN = `<img src=x onerror="${XSS_SCRIPT}"> [click](javascript:${XSS_SCRIPT})\n\n<script>${XSS_SCRIPT}</script>`;
@@ -32,29 +32,29 @@ async function callApi(method, path, body) {
   assert.ok(response.ok, await response.clone().text());
   return response.json();
 }
-const latestItem = async (path) => (await callApi("GET", path)).items[0];
-const field = (scope, label) => scope.locator(`.field:has(> .label:text-is("${label}"))`);
-const control = (scope, label) => field(scope, label).locator("input, select, textarea");
+const fetchLatestItem = async (path) => (await callApi("GET", path)).items[0];
+const findField = (scope, label) => scope.locator(`.field:has(> .label:text-is("${label}"))`);
+const findControl = (scope, label) => findField(scope, label).locator("input, select, textarea");
 const clickButton = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
 
 async function typeInto(scope, label, text) {
-  await control(scope, label).clear();
-  await control(scope, label).pressSequentially(text);
+  await findControl(scope, label).clear();
+  await findControl(scope, label).pressSequentially(text);
 }
 
 async function typeHintExample(scope, label) {
   const [, example] = /(?:such as|for example,) (.*?)\.( |$)/i.exec(
-    await field(scope, label).locator(".hint").innerText(),
+    await findField(scope, label).locator(".hint").innerText(),
   );
   await typeInto(scope, label, `${example}\n`);
 }
 
-async function typePlaceholders(scope) {
+async function typeFormExamples(scope) {
   await scope.locator("main form").waitFor(WAIT_OPTIONS);
   await typeExamples(scope.locator("main form"));
 }
 
-async function submit(scope, name) {
+async function submitAndWaitForClose(scope, name) {
   await clickButton(scope, name);
   await scope
     .getByRole("button", { name, exact: true })
@@ -68,59 +68,59 @@ async function auditBothThemes(page, name, audit = auditBothViewports) {
   }
 }
 
-async function createWindow(page) {
+async function createMaintenanceWindow(page) {
   await page.goto(`${BASE}/ui/maintenance`);
-  await typePlaceholders(page);
+  await typeFormExamples(page);
   await typeInto(page, "Monitors", "db, team:payments\n");
-  await field(page, "Monitors").getByRole("alert").waitFor(WAIT_OPTIONS);
+  await findField(page, "Monitors").getByRole("alert").waitFor(WAIT_OPTIONS);
 
-  await control(page, "Monitors").clear();
+  await findControl(page, "Monitors").clear();
   await typeHintExample(page, "Labels");
   await page.getByText("Matches no monitor").waitFor(WAIT_OPTIONS);
   await typeInto(page, "Labels", "team:core,");
-  await field(page, "Labels").getByRole("alert").waitFor(WAIT_OPTIONS);
+  await findField(page, "Labels").getByRole("alert").waitFor(WAIT_OPTIONS);
 
-  await control(page, "Labels").clear();
+  await findControl(page, "Labels").clear();
   await clickButton(page, "Remove db");
   await page.getByText("Matches 1 monitor: cards").waitFor(WAIT_OPTIONS);
   for (const [label, hour] of [
     ["From", "02"],
     ["Until", "04"],
   ]) {
-    await control(page, label).pressSequentially("07012099");
+    await findControl(page, label).pressSequentially("07012099");
     await page.keyboard.press("ArrowRight");
     await page.keyboard.type(`${hour}00A`);
   }
 
   await typeInto(page, "Time zone", "Europe/Berlin");
-  await control(page, "Repeats").selectOption("every month");
+  await findControl(page, "Repeats").selectOption("every month");
   await clickButton(page, "Create");
   await page.getByText("Select at least one day to repeat on").waitFor(WAIT_OPTIONS);
 
   await typeHintExample(page, "Days of the month");
   await clickButton(page, "Create");
   await page.getByText("first Sunday, last Friday, day 15 of each month").waitFor(WAIT_OPTIONS);
-  const { starts_at, ends_at } = await latestItem("maintenance-windows");
+  const { starts_at, ends_at } = await fetchLatestItem("maintenance-windows");
   assert.deepEqual(
     [starts_at, ends_at].map(Date.parse),
     ["2099-07-05T00:00Z", "2099-07-05T02:00Z"].map(Date.parse),
   );
 }
 
-async function saveUnchanged(page, text, path) {
-  const originalItem = await latestItem(path);
+async function saveUnchangedAndReopen(page, text, path) {
+  const originalItem = await fetchLatestItem(path);
   await clickButton(page.locator("li", { hasText: text }), "Edit");
-  await submit(page, "Save");
-  assert.deepEqual(await latestItem(path), originalItem);
+  await submitAndWaitForClose(page, "Save");
+  assert.deepEqual(await fetchLatestItem(path), originalItem);
   await clickButton(page.locator("li", { hasText: text }), "Edit");
 }
 
-async function changeWindow(page) {
-  await saveUnchanged(page, "Database upgrade", "maintenance-windows");
+async function editMaintenanceWindow(page) {
+  await saveUnchangedAndReopen(page, "Database upgrade", "maintenance-windows");
   await clickButton(page, "Remove first sunday");
   await typeInto(page, "Days of the month", "2nd Tuesday\n");
   await auditBothThemes(page, "window-form");
-  await submit(page, "Save");
+  await submitAndWaitForClose(page, "Save");
   await page.getByText("last Friday, day 15, second Tuesday of each month").waitFor(WAIT_OPTIONS);
   assert.equal(await page.locator("li", { hasText: "Database upgrade" }).count(), 1);
 }
@@ -133,26 +133,26 @@ async function createEditAndEndSilence(page) {
   const row = page.locator("li", { hasText: "Silence for all monitors" });
   await clickButton(row, "Edit");
   await typeInto(row, "Reason", "Known fault");
-  await submit(row, "Save");
-  await submit(row, "End");
-  const { comment, state } = await latestItem("silences");
+  await submitAndWaitForClose(row, "Save");
+  await submitAndWaitForClose(row, "End");
+  const { comment, state } = await fetchLatestItem("silences");
   assert.deepEqual([comment, state], ["Known fault", "expired"]);
 }
 
-async function createPage(page, site) {
+async function createStatusPage(page, embeddingOrigin) {
   await page.goto(`${BASE}/ui/status-pages`);
   await clickButton(page, "New page");
   for (const name of ["Add a link", "Add a region"]) await clickButton(page, name);
-  await control(page, "Region").selectOption("eu-west");
-  await typePlaceholders(page);
+  await findControl(page, "Region").selectOption("eu-west");
+  await typeFormExamples(page);
   await typeInto(page, "Monitors", "cards, db\n");
-  await control(page, "Status").selectOption({ label: "Degraded performance" });
+  await findControl(page, "Status").selectOption({ label: "Degraded performance" });
   await page.frameLocator("iframe").getByText("Degraded performance").first().waitFor(WAIT_OPTIONS);
 
-  await control(page, "Status").selectOption("automatic");
+  await findControl(page, "Status").selectOption("automatic");
   await page.getByLabel("Show warnings").check();
   for (const label of ["IP allowlist", "Allow embedding on"]) await typeHintExample(page, label);
-  await control(page, "Logo").setInputFiles({
+  await findControl(page, "Logo").setInputFiles({
     name: "logo.svg",
     mimeType: "image/svg+xml",
     buffer: Buffer.from(XSS_LOGO),
@@ -160,26 +160,26 @@ async function createPage(page, site) {
   await page.frameLocator("iframe").locator("header img").waitFor(WAIT_OPTIONS);
   await auditBothThemes(page, "page-form");
 
-  await submit(page, "Save");
-  const { parts, groups, response_times } = await latestItem("status-pages");
+  await submitAndWaitForClose(page, "Save");
+  const { parts, groups, response_times } = await fetchLatestItem("status-pages");
   assert.deepEqual(
     [parts[0].monitors, parts[0].show_warnings, groups, response_times],
     [["cards", "db"], true, [], [{ region: "eu-west", label: "Europe" }]],
   );
 
-  await saveUnchanged(page, "/status/store", "status-pages");
-  await control(page, "Custom domain").clear();
+  await saveUnchangedAndReopen(page, "/status/store", "status-pages");
+  await findControl(page, "Custom domain").clear();
   await typeInto(page, "IP allowlist", "127.0.0.1\n");
-  await typeInto(page, "Allow embedding on", `${site}\n`);
-  await submit(page, "Save");
+  await typeInto(page, "Allow embedding on", `${embeddingOrigin}\n`);
+  await submitAndWaitForClose(page, "Save");
 }
 
 async function writePosts(page) {
   await clickButton(page, "New post");
   await clickButton(page, "Scheduled maintenance");
-  await typePlaceholders(page);
+  await typeFormExamples(page);
   await typeInto(page, "Message", "Expect:\n- a short pause\n- no lost orders");
-  await submit(page, "Post");
+  await submitAndWaitForClose(page, "Post");
   await page.goto(`${BASE}/ui/incidents`);
   await page
     .locator("main a[href*='/incidents/']", { hasText: "cards" })
@@ -188,39 +188,39 @@ async function writePosts(page) {
   await clickButton(page, "New post");
   assert.ok(await page.getByRole("checkbox", { name: "Payments API" }).isChecked());
 
-  await control(page, "Status").selectOption("found");
-  await control(page, "Impact").selectOption("degraded");
+  await findControl(page, "Status").selectOption("found");
+  await findControl(page, "Impact").selectOption("degraded");
   await typeHintExample(page, "Message");
   await auditBothThemes(page, "incident-post");
 
-  await submit(page, "Post");
+  await submitAndWaitForClose(page, "Post");
   await page.reload();
   await clickButton(page, "Add an update");
-  assert.equal(await control(page, "Impact").inputValue(), "degraded");
+  assert.equal(await findControl(page, "Impact").inputValue(), "degraded");
 
   await typeInto(page, "Message", XSS_MARKDOWN);
-  await submit(page, "Post");
+  await submitAndWaitForClose(page, "Post");
   assert.deepEqual(
-    (await latestItem("status-posts")).updates.map(({ state }) => state),
+    (await fetchLatestItem("status-posts")).updates.map(({ state }) => state),
     ["found", "found"],
   );
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
 
   await page.goto(`${BASE}/ui/status-pages`);
   await clickButton(page, "New post");
-  await typePlaceholders(page);
-  const title = await control(page, "Title").inputValue();
+  await typeFormExamples(page);
+  const title = await findControl(page, "Title").inputValue();
   await clickButton(page, "Cancel");
-  await saveUnchanged(page, "Issues with Payments API", "status-posts");
+  await saveUnchangedAndReopen(page, "Issues with Payments API", "status-posts");
   await typeInto(page, "Title", title);
   await auditBothThemes(page, "post-form");
-  await submit(page, "Save");
+  await submitAndWaitForClose(page, "Save");
 }
 
 /** Polls the public page, because its cache serves the old version while the new one renders. */
 async function waitForPublicPage(description, isReady) {
   const deadline = Date.now() + WAIT_OPTIONS.timeout;
-  while (!(await isReady(await fetch(PUBLIC_URL))))
+  while (!(await isReady(await fetch(STATUS_PAGE_URL))))
     assert.ok(Date.now() < deadline, `the public page lacks ${description}`);
 }
 const waitForPublicText = (text) =>
@@ -238,7 +238,7 @@ async function checkPublicPage(page) {
   });
   await waitForPublicText("Slow refunds");
 
-  await page.goto(PUBLIC_URL);
+  await page.goto(STATUS_PAGE_URL);
   assert.equal(
     await page.getByRole("link", { name: "a link" }).getAttribute("href"),
     "https://example.com/",
@@ -271,7 +271,7 @@ async function checkPublicPage(page) {
 /** An exported page has no Content Security Policy, so it must be safe without one. */
 async function injectedScriptsDoNotRun() {
   const page = await browser.newPage({ bypassCSP: true });
-  await page.goto(PUBLIC_URL);
+  await page.goto(STATUS_PAGE_URL);
   await page.locator("header img").evaluate((image) => image.decode());
   await page.getByText(`<script>${XSS_SCRIPT}</script>`).waitFor(WAIT_OPTIONS);
   assert.equal(await page.locator("main :is(img, script, [href^=javascript])").count(), 0);
@@ -283,15 +283,15 @@ async function startEmbeddingSite() {
   const server = createServer((_, response) =>
     response
       .writeHead(200, { "Content-Type": "text/html" })
-      .end(`<iframe src="${PUBLIC_URL}"></iframe>`),
+      .end(`<iframe src="${STATUS_PAGE_URL}"></iframe>`),
   );
   await once(server.listen(0, "127.0.0.1"), "listening");
   return `http://127.0.0.1:${server.address().port}`;
 }
 
-async function canBeEmbeddedBy(site) {
+async function canBeEmbeddedBy(embeddingOrigin) {
   const page = await browser.newPage();
-  await page.goto(site);
+  await page.goto(embeddingOrigin);
   const count = await page.frameLocator("iframe").getByText("Subscribe to updates").count();
   await page.close();
   return count > 0;
@@ -311,21 +311,21 @@ async function viewerSeesNoButtons(ownerPage) {
 async function cancelMaintenance(page) {
   await page.goto(`${BASE}/ui/status-pages`);
   await clickButton(page, "Cancel maintenance");
-  await submit(page, "Post");
+  await submitAndWaitForClose(page, "Post");
   await page.locator(".badge", { hasText: "Cancelled" }).waitFor(WAIT_OPTIONS);
   await waitForPublicText("Cancelled");
 }
 
 async function checkPasswordProtection(page) {
-  const edit = () => clickButton(page.locator("li", { hasText: "/status/store" }), "Edit");
-  await edit();
+  const openEditForm = () => clickButton(page.locator("li", { hasText: "/status/store" }), "Edit");
+  await openEditForm();
   await typeInto(page, "Password", "open sesame");
-  await submit(page, "Save");
-  await saveUnchanged(page, "/status/store", "status-pages");
+  await submitAndWaitForClose(page, "Save");
+  await saveUnchangedAndReopen(page, "/status/store", "status-pages");
   await waitForPublicPage("the status 401", (response) => response.status === 401);
 
   const visitorPage = await newPage({ javaScriptEnabled: false });
-  await visitorPage.goto(PUBLIC_URL);
+  await visitorPage.goto(STATUS_PAGE_URL);
   for (const [password, expectedText] of [
     ["a guess", "Incorrect password. Try again."],
     ["open sesame", "Subscribe to updates"],
@@ -339,27 +339,27 @@ async function checkPasswordProtection(page) {
   await visitorPage.getByLabel("Email address or webhook URL").waitFor(WAIT_OPTIONS);
   await visitorPage.context().close();
   await page.getByLabel("Remove the password").check();
-  await submit(page, "Save");
+  await submitAndWaitForClose(page, "Save");
   await waitForPublicText("Subscribe to updates");
 }
 
 async function replaceLogo(page) {
   await page.goto(`${BASE}/ui/status-pages`);
-  const edit = () => clickButton(page.locator("li", { hasText: "/status/store" }), "Edit");
-  await edit();
+  const openEditForm = () => clickButton(page.locator("li", { hasText: "/status/store" }), "Edit");
+  await openEditForm();
   await clickButton(page, "Remove logo");
-  await submit(page, "Save");
-  assert.equal((await latestItem("status-pages")).logo, null);
+  await submitAndWaitForClose(page, "Save");
+  assert.equal((await fetchLatestItem("status-pages")).logo, null);
 
-  await edit();
-  await control(page, "Logo").setInputFiles({
+  await openEditForm();
+  await findControl(page, "Logo").setInputFiles({
     name: "large.svg",
     mimeType: "image/svg+xml",
     buffer: Buffer.from(XSS_LOGO.padEnd(200_000)),
   });
   await page.getByAltText("Logo preview").evaluate((image) => image.decode());
-  await submit(page, "Save");
-  assert.match((await latestItem("status-pages")).logo, /^data:image\/png/);
+  await submitAndWaitForClose(page, "Save");
+  assert.match((await fetchLatestItem("status-pages")).logo, /^data:image\/png/);
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
 }
 
@@ -368,18 +368,20 @@ async function exportedCopyExpires() {
   const context = await browser.newContext();
   await context.clock.setFixedTime(Date.now() + 3_600_000);
   const visitorPage = await context.newPage();
-  const html = await (await visitorPage.goto(PUBLIC_URL)).text();
+  const html = await (await visitorPage.goto(STATUS_PAGE_URL)).text();
   assert.equal(await visitorPage.locator(".outdated").count(), 0);
 
   const body = html.replace('href="store/subscribe" data-href=', "href=");
-  await visitorPage.route(PUBLIC_URL, (route) => route.fulfill({ contentType: "text/html", body }));
+  await visitorPage.route(STATUS_PAGE_URL, (route) =>
+    route.fulfill({ contentType: "text/html", body }),
+  );
   await visitorPage.reload();
   await visitorPage.getByRole("heading", { name: "Current status unknown" }).waitFor(WAIT_OPTIONS);
   assert.match(await visitorPage.getByRole("alert").textContent(), /out of date/);
   await context.close();
 }
 
-async function removeAll(page) {
+async function deletePostPageAndWindow(page) {
   for (const text of ["Card payments failing", "/status/store"]) {
     await clickAndConfirm(page.locator("li", { hasText: text }), "Delete");
     await page.locator("li", { hasText: text }).waitFor({ ...WAIT_OPTIONS, state: "detached" });
@@ -390,15 +392,15 @@ async function removeAll(page) {
   await page
     .getByRole("button", { name: "Remove", exact: true })
     .waitFor({ ...WAIT_OPTIONS, state: "detached" });
-  assert.equal((await latestItem("maintenance-windows")).state, "expired");
+  assert.equal((await fetchLatestItem("maintenance-windows")).state, "expired");
 }
 
 token = (await callApi("POST", "auth/login", { email: EMAIL, password: PASSWORD })).access_token;
-const site = await startEmbeddingSite();
-await callApi("POST", "monitors", { name: "db", target: site, interval: "2s" });
+const embeddingOrigin = await startEmbeddingSite();
+await callApi("POST", "monitors", { name: "db", target: embeddingOrigin, interval: "2s" });
 await callApi("POST", "monitors", {
   name: "cards",
-  target: site,
+  target: embeddingOrigin,
   interval: "2s",
   expect: { status: 204 },
   labels: { team: "payments" },
@@ -408,16 +410,16 @@ const page = await signInAsOwner({
   locale: "en-US",
   reducedMotion: "reduce",
 });
-await createWindow(page);
-await changeWindow(page);
+await createMaintenanceWindow(page);
+await editMaintenanceWindow(page);
 await createEditAndEndSilence(page);
-await createPage(page, site);
+await createStatusPage(page, embeddingOrigin);
 await writePosts(page);
 await checkPublicPage(page);
 await injectedScriptsDoNotRun();
 await exportedCopyExpires();
 assert.deepEqual(
-  [await canBeEmbeddedBy(site), await canBeEmbeddedBy(await startEmbeddingSite())],
+  [await canBeEmbeddedBy(embeddingOrigin), await canBeEmbeddedBy(await startEmbeddingSite())],
   [true, false],
 );
 
@@ -425,5 +427,5 @@ await viewerSeesNoButtons(page);
 await cancelMaintenance(page);
 await checkPasswordProtection(page);
 await replaceLogo(page);
-await removeAll(page);
+await deletePostPageAndWindow(page);
 await finishTest();

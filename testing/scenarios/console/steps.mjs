@@ -1,10 +1,10 @@
-// Helpers that enter input as a user would, and read the results back through the API.
+// Provides test helpers that enter input as a user would, and read the results through the API.
 import assert from "node:assert/strict";
 
 const { BASE, EMAIL, PASSWORD } = process.env;
 const headers = { "Content-Type": "application/json" };
 
-async function request(method, path, body) {
+async function sendApiRequest(method, path, body) {
   const response = await fetch(`${BASE}/api/v1${path}`, {
     method,
     headers,
@@ -18,10 +18,13 @@ async function request(method, path, body) {
 /** Sends an API request as the owner, and fails the test on an error response. */
 export async function callApi(method, path, body) {
   if (!headers.Authorization) {
-    const session = await request("POST", "/auth/login", { email: EMAIL, password: PASSWORD });
+    const session = await sendApiRequest("POST", "/auth/login", {
+      email: EMAIL,
+      password: PASSWORD,
+    });
     headers.Authorization = `Bearer ${session.access_token}`;
   }
-  return request(method, path, body);
+  return sendApiRequest(method, path, body);
 }
 
 export const listItems = async (path) => (await callApi("GET", path)).items;
@@ -40,7 +43,7 @@ export async function typeInto(scope, label, text) {
   await scope.getByLabel(label).pressSequentially(text);
 }
 
-/** Enters the example that each field shows. */
+/** Fills each form field with the example value in its `data-example` attribute. */
 export async function typeExamples(scope) {
   // Resolve all handles first, because a field may drop `data-example` once it has a value.
   for (const field of await scope.locator(".field[data-example]").elementHandles()) {

@@ -17,15 +17,15 @@ import { callApi, listItems, pickOption, clickButton } from "./steps.mjs";
 
 const WRITE_ACTION_LABELS =
   /^(Edit|Delete|Clone|Pause|Silence|Acknowledge|Send|Rotate|Disable|End|Remove|Check from|Run traceroute|New post|Add$|Add an update)/;
-const alerts = new EventEmitter();
-let isUp = true;
-const target = await startJsonServer(({ url }) => (isUp && url !== "/index" ? {} : null));
+const webhookEvents = new EventEmitter();
+let isTargetUp = true;
+const target = await startJsonServer(({ url }) => (isTargetUp && url !== "/index" ? {} : null));
 const webhookOrigin = await startJsonServer(({ url }) => {
-  alerts.emit(url);
+  webhookEvents.emit(url);
   return {};
 });
 
-async function createOtherTeam() {
+async function createOtherTeamResources() {
   const team = "search";
   const labels = { team };
   const ends_at = new Date(Date.now() + 3_600_000).toISOString();
@@ -69,7 +69,7 @@ async function createOtherTeam() {
 }
 
 /** Waits until the user's role and `text` have loaded, because actions appear only then. */
-async function expectNoActions(page, path, text) {
+async function expectNoWriteActions(page, path, text) {
   const accountResponse = page.waitForResponse("**/api/v1/me");
   await page.goto(`${BASE}/ui${path}`);
   await (await accountResponse).finished();
@@ -82,12 +82,12 @@ async function expectNoActions(page, path, text) {
 }
 
 async function otherTeamIsReadOnly(page) {
-  await expectNoActions(page, "/monitors/index", "Backtest");
-  await expectNoActions(page, "/notifications", "search-route");
-  await expectNoActions(page, "/secrets", "search-secret");
-  await expectNoActions(page, "/status-pages", "search-post");
-  await expectNoActions(page, "/objectives", "search-slo");
-  await expectNoActions(page, "/reports?part=schedules", "search-report");
+  await expectNoWriteActions(page, "/monitors/index", "Backtest");
+  await expectNoWriteActions(page, "/notifications", "search-route");
+  await expectNoWriteActions(page, "/secrets", "search-secret");
+  await expectNoWriteActions(page, "/status-pages", "search-post");
+  await expectNoWriteActions(page, "/objectives", "search-slo");
+  await expectNoWriteActions(page, "/reports?part=schedules", "search-report");
 
   await page.goto(`${BASE}/ui/maintenance`);
   await page.getByText("Suppress notifications").waitFor(WAIT_OPTIONS);
@@ -98,7 +98,7 @@ async function otherTeamIsReadOnly(page) {
   await page.goto(`${BASE}/ui/incidents`);
   await page.locator(".incident-list").getByText("index").first().waitFor(WAIT_OPTIONS);
   const [incident] = await listItems("/incidents?team=search");
-  await expectNoActions(
+  await expectNoWriteActions(
     page,
     `/incidents/${incident.id}`,
     "This incident does not belong to your teams.",
@@ -141,8 +141,8 @@ async function filterDashboard(page) {
 }
 
 async function acknowledgeAlert(page) {
-  isUp = false;
-  await once(alerts, "/payments", { signal: AbortSignal.timeout(3 * WAIT_OPTIONS.timeout) });
+  isTargetUp = false;
+  await once(webhookEvents, "/payments", { signal: AbortSignal.timeout(3 * WAIT_OPTIONS.timeout) });
   const [incident] = await listItems("/incidents?team=payments");
   await page.goto(`${BASE}/ui/incidents`);
   await clickButton(page, "My teams");
@@ -168,7 +168,7 @@ async function acknowledgeAlert(page) {
   assert.deepEqual(states.sort(), ["payments acknowledged", "search open"]);
 }
 
-await createOtherTeam();
+await createOtherTeamResources();
 const ownerPage = await signInAsOwner();
 const page = await inviteAndSignIn(ownerPage, "team editor", "payments");
 await auditBothViewports(ownerPage, "teams-users");

@@ -1,4 +1,4 @@
-// Sets up channels, a route and regions, and edits monitors in bulk. Verifies each through the API.
+// Tests the console's forms for notification channels, routes, regions and bulk monitor edits.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { gzipSync } from "node:zlib";
@@ -29,7 +29,7 @@ const RECEIVER_URL = `http://127.0.0.1:${receiver.address().port}`;
 const listRow = (page, name) =>
   page.locator("li.channel", { has: page.getByText(name, { exact: true }) });
 
-async function submit(form, button, click = clickButton) {
+async function submitAndWaitForClose(form, button, click = clickButton) {
   await click(form, button);
   await form.waitFor({ state: "detached" });
 }
@@ -42,12 +42,12 @@ async function initialBundleIsSmall(page) {
       .map(({ name }) => name)
       .filter((name) => name.endsWith(".js")),
   );
-  let bytes = 0;
+  let gzippedBytes = 0;
   for (const url of new Set(scripts))
-    bytes += gzipSync(await (await fetch(url)).arrayBuffer()).length;
+    gzippedBytes += gzipSync(await (await fetch(url)).arrayBuffer()).length;
   assert.ok(
-    bytes > 0 && bytes <= 100_000,
-    `the first page loads ${bytes} bytes of compressed script`,
+    gzippedBytes > 0 && gzippedBytes <= 100_000,
+    `the first page loads ${gzippedBytes} bytes of compressed script`,
   );
 }
 
@@ -78,7 +78,7 @@ async function channelExamplesAreAccepted(page) {
   await clickButton(form, "Cancel");
 }
 
-async function changeDestination(page) {
+async function editChannelDestination(page) {
   const channel = listRow(page, "on-call");
   const form = channel.locator("form").first();
   for (const [label, text, path] of [
@@ -90,7 +90,7 @@ async function changeDestination(page) {
     await typeInto(form, label, text);
     assert.equal(await form.getByLabel("URL").getAttribute("type"), "password");
     if (label === "URL") await auditBothViewports(page, "channel-form");
-    await submit(form, "Save");
+    await submitAndWaitForClose(form, "Save");
     await clickButton(channel, "Send a test");
     await channel.getByText("test delivered").waitFor();
     assert.equal(receivedPaths.at(-1), path);
@@ -102,7 +102,7 @@ async function channelOptionsAreSaved(page) {
   await clickButton(channel, "Edit");
   await channel.getByLabel("Send recovery notifications").uncheck();
   await channel.getByLabel("Include a response excerpt").check();
-  await submit(channel.locator("form").first(), "Save");
+  await submitAndWaitForClose(channel.locator("form").first(), "Save");
   const { send_resolved, include_response } = (await listItems("/channels")).find(
     ({ name }) => name === "on-call",
   );
@@ -146,7 +146,7 @@ async function savingUnchangedChannelKeepsFields(page) {
     const originalChannel = await fetchChannel();
     await page.reload();
     await clickButton(listRow(page, kind), "Edit");
-    await submit(listRow(page, kind).locator("form").first(), "Save");
+    await submitAndWaitForClose(listRow(page, kind).locator("form").first(), "Save");
     assert.deepEqual(await fetchChannel(), originalChannel);
   }
 }
@@ -171,7 +171,7 @@ async function createRoute(page) {
 
   await form.getByRole("combobox", { name: "Labels" }).click();
   await auditBothViewports(page, "route-form");
-  await submit(form, "Create route");
+  await submitAndWaitForClose(form, "Create route");
   const [route] = await listItems("/routes");
   assert.deepEqual(
     [route.channels, route.match.labels, route.match.severity],
@@ -181,7 +181,7 @@ async function createRoute(page) {
   assert.equal(route.hours[0].time_zone, "Europe/Berlin");
 }
 
-async function changeRoute(page) {
+async function editRoute(page) {
   const form = listRow(page, "payments").locator("form");
   await clickButton(listRow(page, "payments"), "Edit");
   await clickButton(form, "Remove period 1");
@@ -195,7 +195,7 @@ async function changeRoute(page) {
   }
 
   await typeInto(form, /^Name/, "payments");
-  await submit(form, "Save");
+  await submitAndWaitForClose(form, "Save");
   await listRow(page, "payments").getByText("after 1h: managers").waitFor();
   await page.getByText("Who would be notified?").click();
   await pickOption(page, "Monitor", "shop");
@@ -204,7 +204,7 @@ async function changeRoute(page) {
   await auditBothViewports(page, "route-test");
 }
 
-async function addAndRetireRegion(page) {
+async function addAndDeleteRegion(page) {
   await page.goto(`${BASE}/ui/regions?view=agents`);
   await page.locator("input[list=regions]").pressSequentially("office");
   await clickButton(page, "Add region without an agent");
@@ -214,7 +214,7 @@ async function addAndRetireRegion(page) {
   await clickAndConfirm(page.locator("details", { hasText: "active enrolment token" }), "Revoke");
   await page.getByText("1 active enrolment token").waitFor({ state: "detached" });
   await auditBothViewports(page, "region-form");
-  await submit(
+  await submitAndWaitForClose(
     page.locator("details", { hasText: "Edit office" }),
     "Delete region",
     clickAndConfirm,
@@ -234,17 +234,17 @@ async function bulkEditMonitors(page) {
     await clickButton(toolbar, tab);
     await pickOption(toolbar, label, text);
     if (tab === "Channels") await auditBothViewports(page, "bulk");
-    await submit(toolbar.locator("form"), "Update 2 monitors");
+    await submitAndWaitForClose(toolbar.locator("form"), "Update 2 monitors");
   }
 
   await clickButton(toolbar, "Edit…");
   await clickButton(toolbar, "Interval");
   await typeExamples(toolbar);
-  await submit(toolbar.locator("form"), "Update 2 monitors");
+  await submitAndWaitForClose(toolbar.locator("form"), "Update 2 monitors");
   const { regions, notify, labels = {} } = await callApi("GET", "/monitors/blog");
   assert.deepEqual([regions, notify, labels], [["eu-west"], ["managers", "on-call"], {}]);
 
-  await submit(toolbar, "Delete", clickAndConfirm);
+  await submitAndWaitForClose(toolbar, "Delete", clickAndConfirm);
   assert.deepEqual(
     (await listItems("/monitors")).map(({ name }) => name),
     ["db"],
@@ -299,16 +299,16 @@ const page = await signInAsOwner();
 await initialBundleIsSmall(page);
 await page.getByRole("link", { name: "Notifications" }).click();
 await channelExamplesAreAccepted(page);
-await changeDestination(page);
+await editChannelDestination(page);
 await channelOptionsAreSaved(page);
 await savingUnchangedChannelKeepsFields(page);
 await createRoute(page);
-await changeRoute(page);
+await editRoute(page);
 await viewerSeesNoWriteActions(page);
 await page.goto(`${BASE}/ui/notifications`);
-await submit(listRow(page, "payments"), "Delete", clickAndConfirm);
+await submitAndWaitForClose(listRow(page, "payments"), "Delete", clickAndConfirm);
 assert.deepEqual(await listItems("/routes"), []);
 
-await addAndRetireRegion(page);
+await addAndDeleteRegion(page);
 await bulkEditMonitors(page);
 await finishTest();

@@ -1,9 +1,9 @@
-// Zooms a monitor's chart by mouse, touch and keyboard, and checks that the check list follows.
+// Tests that zooming a chart by mouse, touch or keyboard also filters the list of check results.
 import assert from "node:assert/strict";
 import { WAIT_OPTIONS } from "./browser.mjs";
 
-/** The list shows when each check started, but is filtered by when it was due. */
-const START_TOLERANCE_MS = 1000;
+/** The result list shows each check's actual start time, but is filtered by its scheduled time. */
+const CHECK_START_TOLERANCE_MS = 1000;
 
 async function dragMouse(page, from, to, y) {
   await page.mouse.move(from, y);
@@ -53,7 +53,7 @@ export async function checkChartZoom(page, monitorUrl) {
         );
         return times.length > 0 && times.every((at) => at >= earliest && at <= latest);
       },
-      [from - START_TOLERANCE_MS, to + START_TOLERANCE_MS],
+      [from - CHECK_START_TOLERANCE_MS, to + CHECK_START_TOLERANCE_MS],
       WAIT_OPTIONS,
     );
   }

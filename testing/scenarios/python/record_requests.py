@@ -21,9 +21,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-ANY_STRING = "<string>"
+ANY_STRING_PLACEHOLDER = "<string>"
 # Wording may change between versions, and credentials differ between runs.
-VARIABLE_FIELDS = {
+NONDETERMINISTIC_FIELDS = {
     "detail",
     "rule",
     "warnings",
@@ -41,9 +41,9 @@ VARIABLE_FIELDS = {
     "origin",
     "next_cursor",
 }
-# Matches IDs and times from the server's clock. Requests use times in 2020 or 2998, which are
-# compared exactly.
-VARIABLE_VALUE = re.compile(
+# Matches generated IDs, ETags and times from the server's clock.
+# Requests use times in 2020 or 2998, which are compared exactly.
+NONDETERMINISTIC_VALUE_PATTERN = re.compile(
     r"[0-9a-f]{8}-[0-9a-f]{4}-7|^(?!2020|2998)\d{4}-\d\d-\d\dT|^\"\d+\W\w+\"$"
 )
 RECORDED_HEADERS = ("etag", "location", "idempotent-replayed")
@@ -57,7 +57,7 @@ class Response:
     body: Any
 
 
-def send(port: int, request: str, headers: dict[str, str], body: object) -> Response:
+def send_request(port: int, request: str, headers: dict[str, str], body: object) -> Response:
     method, path = request.split()
     with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
         if body is not None:
@@ -72,18 +72,18 @@ def send(port: int, request: str, headers: dict[str, str], body: object) -> Resp
         return Response(response.status, recorded_headers, json.loads(response.read() or "null"))
 
 
-def mask(value: object, field: str = "") -> object:
+def mask_nondeterministic_strings(value: object, field: str = "") -> object:
     """Replaces the strings that a replay can't reproduce with a placeholder."""
     if isinstance(value, dict):
-        return {name: mask(item, name) for name, item in value.items()}
+        return {name: mask_nondeterministic_strings(item, name) for name, item in value.items()}
     if isinstance(value, list):
-        return [mask(item, field) for item in value]
+        return [mask_nondeterministic_strings(item, field) for item in value]
     if (
         isinstance(value, str)
         and value != "__redacted__"
-        and (field in VARIABLE_FIELDS or VARIABLE_VALUE.search(value))
+        and (field in NONDETERMINISTIC_FIELDS or NONDETERMINISTIC_VALUE_PATTERN.search(value))
     ):
-        return ANY_STRING
+        return ANY_STRING_PLACEHOLDER
     return value
 
 
@@ -91,14 +91,14 @@ def wait_until_listening(port: int) -> None:
     deadline = time.monotonic() + START_TIMEOUT_SECONDS
     while time.monotonic() < deadline:
         with suppress(ConnectionError):
-            if send(port, "GET /auth/methods", {}, None).status == 200:
+            if send_request(port, "GET /auth/methods", {}, None).status == 200:
                 return
         time.sleep(0.1)
     raise TimeoutError("the control plane didn't start")
 
 
 @contextmanager
-def serve(bin_dir: Path, config: Path, roles: str) -> Iterator[None]:
+def run_control_plane(bin_dir: Path, config: Path, roles: str) -> Iterator[None]:
     binary = bin_dir / "hyperverge-control-plane"
     with subprocess.Popen(
         [binary, "serve", "--roles", roles, "--config", config], env={}
@@ -110,7 +110,7 @@ def serve(bin_dir: Path, config: Path, roles: str) -> Iterator[None]:
 
 
 @contextmanager
-def control_plane(bin_dir: Path) -> Iterator[int]:
+def temporary_control_plane(bin_dir: Path) -> Iterator[int]:
     """Runs only the API role on an empty database, and yields its port."""
     with tempfile.TemporaryDirectory() as directory, socket.socket() as smtp:
         # A bound socket that doesn't listen refuses every connection, so no email is sent.
@@ -129,29 +129,29 @@ def control_plane(bin_dir: Path) -> Iterator[int]:
         """)
         # The first run, with all roles, generates the keys. Restart with only the API role, so that
         # no background task changes the database.
-        with serve(bin_dir, config, "api,gateway,scheduler"):
+        with run_control_plane(bin_dir, config, "api,gateway,scheduler"):
             wait_until_listening(port)
-        with serve(bin_dir, config, "api"):
+        with run_control_plane(bin_dir, config, "api"):
             wait_until_listening(port)
             yield port
 
 
-def record(bin_dir: Path, file: Path) -> None:
+def record_responses(bin_dir: Path, file: Path) -> None:
     exchanges = [json.loads(line) for line in file.read_text().splitlines()]
-    with control_plane(bin_dir) as port:
+    with temporary_control_plane(bin_dir) as port:
         owner = {"email": "owner@acme.test", "password": "correct horse battery"}
-        send(port, "POST /auth/register", {}, owner)
-        token = send(port, "POST /auth/login", {}, owner).body["access_token"]
+        send_request(port, "POST /auth/register", {}, owner)
+        token = send_request(port, "POST /auth/login", {}, owner).body["access_token"]
 
         latest_id = ""
         for exchange in exchanges:
             headers = {"authorization": f"Bearer {token}", **exchange.get("headers", {})}
-            response = send(
+            response = send_request(
                 port, exchange["request"].replace("{id}", latest_id), headers, exchange.get("body")
             )
             if response.status == 201:
                 latest_id = response.body.get("id", "")
-            exchange["response"] = mask(vars(response))
+            exchange["response"] = mask_nondeterministic_strings(vars(response))
     file.write_text(
         "".join(json.dumps(exchange, separators=(",", ":")) + "\n" for exchange in exchanges)
     )
@@ -160,4 +160,4 @@ def record(bin_dir: Path, file: Path) -> None:
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    record(Path(sys.argv[1]), Path(sys.argv[2]))
+    record_responses(Path(sys.argv[1]), Path(sys.argv[2]))

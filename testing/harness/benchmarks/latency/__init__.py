@@ -1,1 +1,1 @@
-"""The `latency` campaign, which scores slowdown detection on labelled real-world time series."""
+"""Benchmarks slowdown detection on real response times, in which the slowdowns are labelled."""

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from .series import DATA_SETS, DAY, DataSet, Series
 
 
-class Score(NamedTuple):
+class DetectionScore(NamedTuple):
     correct_detections: float
     detections: float
     detected_events: float
@@ -28,20 +28,24 @@ class Score(NamedTuple):
         return self.detected_events / max(self.events, 1)
 
 
-def score_detections(series: Series, rows: Iterable[int]) -> Score:
+def score_detections(series: Series, rows: Iterable[int]) -> DetectionScore:
     detections = [row for row in rows if row >= series.first_scored_row]
     correct_count = sum(any(row in event.rows for event in series.events) for row in detections)
     recall_events = [event for event in series.events if event.counts_for_recall]
     detected_count = sum(any(row in event.rows for row in detections) for event in recall_events)
     months = (series.times[-1] - series.times[series.first_scored_row]) / (30 * DAY)
-    return Score(correct_count, len(detections), detected_count, len(recall_events), months)
+    return DetectionScore(
+        correct_count, len(detections), detected_count, len(recall_events), months
+    )
 
 
-def sum_scores(scores: Iterable[Score]) -> Score:
-    return Score(*(sum(column) for column in zip(*scores, strict=True)))
+def sum_scores(scores: Iterable[DetectionScore]) -> DetectionScore:
+    return DetectionScore(*(sum(column) for column in zip(*scores, strict=True)))
 
 
-def score_best_setting(training_scores: list[list[Score]], test_scores: list[list[Score]]) -> Score:
+def score_best_setting(
+    training_scores: list[list[DetectionScore]], test_scores: list[list[DetectionScore]]
+) -> DetectionScore:
     """Scores the test set with the setting that has the best F1 score on the training set.
 
     Both arguments are indexed by series, and then by setting.
@@ -53,7 +57,7 @@ def score_best_setting(training_scores: list[list[Score]], test_scores: list[lis
     return sum_scores(scores[best_index] for scores in test_scores)
 
 
-def cross_validate(scores_by_series: list[list[Score]]) -> Score:
+def cross_validate(scores_by_series: list[list[DetectionScore]]) -> DetectionScore:
     return sum_scores(
         [
             score_best_setting(scores_by_series[::2], scores_by_series[1::2]),
@@ -78,7 +82,9 @@ def fixed_threshold_detections(
                 yield row
 
 
-def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool:
+def compare_with_fixed_threshold(
+    detector: Path, data_set: DataSet, all_series: list[Series]
+) -> bool:
     settings = list(product(data_set.ratios, data_set.slow_streaks))
     command = [
         str(detector),
@@ -106,11 +112,11 @@ def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool
         )
 
     default_score = sum_scores(scores[0] for scores in detector_scores)
-    baseline = cross_validate(threshold_scores)
+    threshold_score = cross_validate(threshold_scores)
     rows = {
         "the detector, as shipped": default_score,
         "the detector, cross-validated": cross_validate([scores[1:] for scores in detector_scores]),
-        "fixed multiple, cross-validated": baseline,
+        "fixed multiple, cross-validated": threshold_score,
         "fixed multiple, tuned on all files": score_best_setting(
             threshold_scores, threshold_scores
         ),
@@ -126,7 +132,10 @@ def measure(detector: Path, data_set: DataSet, all_series: list[Series]) -> bool
             f"{name} | {columns} |",
             flush=True,
         )
-    return default_score.precision > baseline.precision and default_score.recall > baseline.recall
+    return (
+        default_score.precision > threshold_score.precision
+        and default_score.recall > threshold_score.recall
+    )
 
 
 def main() -> int:
@@ -146,13 +155,13 @@ def main() -> int:
         "|---|---|---|---|---|"
     )
 
-    is_better = True
+    beats_threshold = True
     for data_set in DATA_SETS:
         all_series = list(data_set.read(options.series))
         if len(all_series) < 2:
             parser.error(f"{options.series / data_set.directory} needs at least two series")
-        is_better &= measure(options.program, data_set, all_series)
-    return 0 if is_better else 1
+        beats_threshold &= compare_with_fixed_threshold(options.program, data_set, all_series)
+    return 0 if beats_threshold else 1
 
 
 sys.exit(main())

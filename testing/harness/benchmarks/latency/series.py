@@ -1,4 +1,4 @@
-"""Reads labelled series: CSV with `time` in Unix seconds, `value` in ms, and `label`."""
+"""Reads response times from CSV files with `time` (Unix seconds), `value` (ms) and `label`."""
 
 import csv
 import gzip
@@ -23,26 +23,28 @@ class LabelledEvent:
 class Series:
     times: list[int]
     values: list[float]
-    # Earlier rows are only used for training.
+    # The detector learns its baseline from the rows before this index, so they aren't scored.
     first_scored_row: int
     events: list[LabelledEvent]
 
 
-def latency_increases(values: list[float], labels: list[bool]) -> Iterator[LabelledEvent]:
+def find_latency_increases(values: list[float], labels: list[bool]) -> Iterator[LabelledEvent]:
     """Yields the labelled change points at which the median response time rises.
 
     Only rises of at least 5% that last at least 8 rows count towards recall.
     """
-    edges = [0, *(row for row, label in enumerate(labels) if label and row), len(values)]
-    for previous_edge, row, next_edge in zip(edges, edges[1:], edges[2:], strict=False):
-        increase_ratio = median(values[row:next_edge]) / median(values[previous_edge:row])
+    change_points = [0, *(row for row, label in enumerate(labels) if label and row), len(values)]
+    for previous_change, row, next_change in zip(
+        change_points, change_points[1:], change_points[2:], strict=False
+    ):
+        increase_ratio = median(values[row:next_change]) / median(values[previous_change:row])
         if increase_ratio > 1:
             yield LabelledEvent(
-                range(row - 2, row + 16), increase_ratio >= 1.05 and next_edge - row >= 8
+                range(row - 2, row + 16), increase_ratio >= 1.05 and next_change - row >= 8
             )
 
 
-def anomalous_hours(_values: list[float], labels: list[bool]) -> Iterator[LabelledEvent]:
+def find_anomalous_hours(_values: list[float], labels: list[bool]) -> Iterator[LabelledEvent]:
     for label, run in groupby(range(len(labels)), labels.__getitem__):
         if label:
             rows = list(run)
@@ -58,12 +60,12 @@ class DataSet:
     events: Callable[[list[float], list[bool]], Iterator[LabelledEvent]]
     # The number of consecutive normal values after which the fixed threshold reports a recovery.
     recovery_streak: int
-    # The parameter grid for tuning.
+    # Tuning tries every combination of threshold ratio and number of consecutive slow values.
     ratios: tuple[float, ...]
     slow_streaks: tuple[int, ...]
 
     def read(self, root: Path) -> Iterator[Series]:
-        """Skips empty values, and series that are mostly empty."""
+        """Yields one series per CSV file. Skips rows without a value, and mostly empty files."""
         for file in sorted((root / self.directory).glob("*.csv*")):
             data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
             lines = list(csv.DictReader(data.decode().splitlines()))
@@ -88,12 +90,19 @@ DATA_SETS = (
         "icmp",
         240,
         1,
-        latency_increases,
+        find_latency_increases,
         8,
         (1.02, 1.03, 1.05, 1.1, 1.25, 1.5),
         (2, 3, 5, 8),
     ),
     DataSet(
-        "api-latency", "http", 3_600, 3, anomalous_hours, 3, (1.1, 1.25, 1.5, 2, 3, 5), (1, 2, 3, 5)
+        "api-latency",
+        "http",
+        3_600,
+        3,
+        find_anomalous_hours,
+        3,
+        (1.1, 1.25, 1.5, 2, 3, 5),
+        (1, 2, 3, 5),
     ),
 )

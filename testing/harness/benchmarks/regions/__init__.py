@@ -1,1 +1,1 @@
-"""The `regions` campaign, which measures the accuracy, speed and cost of region comparisons."""
+"""Benchmarks the accuracy, speed and CPU cost of comparing response times between regions."""

@@ -6,10 +6,10 @@ from pathlib import Path
 
 from harness.benchmarks.generated_history import (
     REGIONS,
+    build_history_plan,
     create_monitors,
     generate_history_with_checks,
     idle_installation,
-    random_history_plan,
 )
 from harness.clock import sleep
 
@@ -21,19 +21,19 @@ SMALL_RUN_OPTIONS = {"compared": 2, "regions": 3, "days": 2, "interval": 120, "m
 
 def measure_quantiles(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
-    plan = random_history_plan(options.compared, regions, options.days)
+    plan = build_history_plan(options.compared, regions, options.days)
     with idle_installation(options.programs, options.postgres, regions) as installation:
         create_monitors(installation, plan, options.interval)
         consistency.check_unlabelled_monitor_rejected(installation, plan)
         checks = generate_history_with_checks(installation, plan)
         consistency.assert_generation_rejected(installation, plan, "this installation has results")
-        consistency.check_events(installation.api, plan, checks)
-        return quantiles.measure(installation.api, checks)
+        consistency.check_outages_and_slowdowns(installation.api, plan, checks)
+        return quantiles.measure_accuracy(installation.api, checks)
 
 
 def measure_speed(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
-    plan = random_history_plan(options.monitors, regions, options.days)
+    plan = build_history_plan(options.monitors, regions, options.days)
     with idle_installation(options.programs, options.postgres, regions) as installation:
         speed.start_with_history(installation, plan, options.interval)
         return speed.measure_page_load(installation.api, plan, options.days)
@@ -41,7 +41,7 @@ def measure_speed(options: argparse.Namespace) -> bool:
 
 def measure_learning_overhead(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
-    plan = random_history_plan(options.monitors, regions, days=1)
+    plan = build_history_plan(options.monitors, regions, days=1)
     with (
         idle_installation(options.programs, options.postgres, regions) as with_learning,
         idle_installation(options.programs, options.postgres, regions) as without_learning,
@@ -89,10 +89,10 @@ def main() -> int:
     options = parser.parse_args()
     print("| what | result | goal |\n|---|---|---|", flush=True)
 
-    is_exact = not options.compared or measure_quantiles(options)
-    is_quick = not options.monitors or measure_speed(options)
-    is_cheap = not options.monitors or measure_learning_overhead(options)
-    return 0 if is_exact and is_quick and is_cheap else 1
+    meets_accuracy_goal = not options.compared or measure_quantiles(options)
+    meets_speed_goal = not options.monitors or measure_speed(options)
+    meets_cpu_goal = not options.monitors or measure_learning_overhead(options)
+    return 0 if meets_accuracy_goal and meets_speed_goal and meets_cpu_goal else 1
 
 
 sys.exit(main())

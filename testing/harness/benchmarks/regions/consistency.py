@@ -1,4 +1,4 @@
-"""Checks that the history generator rejects unsafe input, and that the API reports its events."""
+"""Checks that history generation protects real data, and that the API reports generated events."""
 
 from dataclasses import replace
 
@@ -30,7 +30,10 @@ def assert_generation_rejected(
 
 
 def check_unlabelled_monitor_rejected(installation: Installation, plan: HistoryPlan) -> None:
-    """Lists the unlabelled monitor last, to check that no results are written for the others."""
+    """Checks that history generation fails if a monitor lacks the `past: generated` label.
+
+    That monitor is last in the plan, to show that no results are written for the earlier monitors.
+    """
     target = f"http://{installation.webhook}/"
     monitor = installation.api.create("monitors", {"name": "real", "target": target})
     monitors = [*plan.monitors, replace(plan.monitors[0], name="real")]
@@ -77,9 +80,11 @@ def check_outage(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> None
 def check_slowdown(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> None:
     assert monitor.slowdown is not None
     region = monitor.slowdown.region
-    slow_ms = sum(monitor.slowdown.phases) / 2
+    slow_threshold_ms = sum(monitor.slowdown.phases) / 2
     series = checks[monitor.name, region]
-    slow_indexes = [index for index, check in enumerate(series) if check.duration_ms > slow_ms]
+    slow_indexes = [
+        index for index, check in enumerate(series) if check.duration_ms > slow_threshold_ms
+    ]
     [item] = api.items("region-comparison", monitor=monitor.name)
     [(reported_region, reported_slowdown)] = [
         (cell["region"], slowdown) for cell in item["regions"] for slowdown in cell["slowdowns"]
@@ -95,7 +100,7 @@ def check_slowdown(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> No
     ), reported_slowdown
 
 
-def check_events(api: Api, plan: HistoryPlan, checks: ChecksBySeries) -> None:
+def check_outages_and_slowdowns(api: Api, plan: HistoryPlan, checks: ChecksBySeries) -> None:
     for monitor in plan.monitors:
         if monitor.outage:
             check_outage(api, monitor, checks)

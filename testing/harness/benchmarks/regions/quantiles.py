@@ -13,8 +13,9 @@ from harness.spans import Span
 
 MAX_RELATIVE_ERROR = 0.02
 PERCENTILES = (50, 95, 99)
-QUARTER_DAY = 6 * HOUR
-# Charts with few points have steps of six hours or more, which the API reads from summaries.
+QUARTER_DAY_SECONDS = 6 * HOUR
+# The small counts make each point cover six hours or more, so that the API reads stored summaries
+# instead of individual results.
 CHART_POINT_COUNTS = (4, 12, 100)
 SECONDS_PER_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY}
 
@@ -26,15 +27,17 @@ class QuantileError:
 
 
 def query_ranges(history_span: Span) -> dict[str, list[Span]]:
-    """Returns time ranges that cover packed results, individual rows, and a mix of the two."""
-    first_boundary = history_span.start // QUARTER_DAY * QUARTER_DAY + QUARTER_DAY
-    last_boundary = history_span.end // QUARTER_DAY * QUARTER_DAY
+    """Returns time ranges that cover old (compacted) results, recent results, and a mix of both."""
+    first_boundary = (
+        history_span.start // QUARTER_DAY_SECONDS * QUARTER_DAY_SECONDS + QUARTER_DAY_SECONDS
+    )
+    last_boundary = history_span.end // QUARTER_DAY_SECONDS * QUARTER_DAY_SECONDS
     end = history_span.end // 1 + 1
     return {
         "from a quarter of a day": [
             Span(first_boundary, last_boundary),
-            Span(first_boundary + QUARTER_DAY, end),
-            Span(last_boundary - QUARTER_DAY, last_boundary),
+            Span(first_boundary + QUARTER_DAY_SECONDS, end),
+            Span(last_boundary - QUARTER_DAY_SECONDS, last_boundary),
         ],
         "from another time": [
             Span(first_boundary + 4_321, last_boundary - 1_234),
@@ -74,7 +77,9 @@ def quantile_errors(
             )
 
 
-def comparison_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[QuantileError]:
+def region_comparison_errors(
+    api: Api, checks: ChecksBySeries, span: Span
+) -> Iterator[QuantileError]:
     items = api.items(
         "region-comparison",
         **{"from": format_timestamp(span.start), "to": format_timestamp(span.end)},
@@ -85,7 +90,7 @@ def comparison_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[
         yield from quantile_errors(cell, checks[series_key], span, " in ".join(series_key))
 
 
-def series_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[QuantileError]:
+def chart_series_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[QuantileError]:
     for monitor in api.items("monitors"):
         for points in CHART_POINT_COUNTS:
             query = urlencode(
@@ -109,16 +114,16 @@ def series_errors(api: Api, checks: ChecksBySeries, span: Span) -> Iterator[Quan
                     )
 
 
-def measure(api: Api, checks: ChecksBySeries) -> bool:
+def measure_accuracy(api: Api, checks: ChecksBySeries) -> bool:
     """Prints the largest errors, and returns whether they meet the goal."""
     history_span = Span(
         min(series[0].at for series in checks.values()),
         max(series[-1].at for series in checks.values()),
     )
-    is_met = True
+    is_goal_met = True
     for name, find_errors in (
-        ("`/region-comparison`", comparison_errors),
-        ("`/monitors/{id}/series`", series_errors),
+        ("`/region-comparison`", region_comparison_errors),
+        ("`/monitors/{id}/series`", chart_series_errors),
     ):
         for kind, spans in query_ranges(history_span).items():
             errors = [error for span in spans for error in find_errors(api, checks, span)]
@@ -128,6 +133,6 @@ def measure(api: Api, checks: ChecksBySeries) -> bool:
                 f"{worst_error.relative_error:.2%} | {MAX_RELATIVE_ERROR:.0%} |"
             )
             if worst_error.relative_error > MAX_RELATIVE_ERROR:
-                is_met = False
+                is_goal_met = False
                 print(f"  {worst_error.description}")
-    return is_met
+    return is_goal_met

@@ -1,4 +1,4 @@
-"""Measures the region comparison's load time, and the CPU cost of learning baselines."""
+"""Measures the region comparison's load time, and the CPU cost of learning latency baselines."""
 
 import time
 from statistics import median
@@ -11,9 +11,9 @@ from harness.installation import Installation
 from harness.limits import SETTLE_TIMEOUT, START_TIMEOUT
 
 MAX_PAGE_LOAD_SECONDS = 1.0
-MAX_LEARNING_OVERHEAD = 0.1
+MAX_LEARNING_CPU_OVERHEAD = 0.1
 PAGE_LOAD_COUNT = 5
-ROUNDS = 3
+CPU_MEASUREMENT_ROUNDS = 3
 
 
 def start_with_history(
@@ -50,10 +50,10 @@ def start_with_history(
 
 
 def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
-    """Times the comparison. Each request uses a different range, so that it can't be cached."""
+    """Times `GET /region-comparison`. Each load uses a new time range, to avoid cache hits."""
 
     def fetch_pages(max_pages: float) -> tuple[float, int, int]:
-        """Returns the elapsed seconds, the page count, and the number of cells with data."""
+        """Returns the elapsed seconds, the page count, and the monitor-region pairs with data."""
         query = {"from": format_timestamp(time.time() - days * DAY)}
         started_at = time.monotonic()
         page_count = 0
@@ -102,21 +102,21 @@ def measure_learning_overhead(
         ]
 
     overheads = []
-    for _ in range(ROUNDS):
+    for _ in range(CPU_MEASUREMENT_ROUNDS):
         usage_before = read_cpu_and_result_counts()
         sleep(seconds)
-        cost_with, cost_without = (
+        cost_with_learning, cost_without_learning = (
             1e6 * (new[0] - old[0]) / (new[1] - old[1])
             for old, new in zip(usage_before, read_cpu_and_result_counts(), strict=True)
         )
         print(
             "| CPU time for a result, with and without learning | "
-            f"{cost_with:.0f} µs and {cost_without:.0f} µs | |",
+            f"{cost_with_learning:.0f} µs and {cost_without_learning:.0f} µs | |",
             flush=True,
         )
-        overheads.append(cost_with / cost_without - 1)
+        overheads.append(cost_with_learning / cost_without_learning - 1)
     print(
-        f"| learning adds, median of {ROUNDS} | {median(overheads):+.1%} | "
-        f"{MAX_LEARNING_OVERHEAD:+.0%} |"
+        f"| learning adds, median of {CPU_MEASUREMENT_ROUNDS} | {median(overheads):+.1%} | "
+        f"{MAX_LEARNING_CPU_OVERHEAD:+.0%} |"
     )
-    return median(overheads) <= MAX_LEARNING_OVERHEAD
+    return median(overheads) <= MAX_LEARNING_CPU_OVERHEAD

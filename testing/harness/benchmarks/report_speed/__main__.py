@@ -16,10 +16,10 @@ from harness.benchmarks.generated_history import (
     HOUR,
     REGIONS,
     ChecksBySeries,
+    build_history_plan,
     create_monitors,
     generate_history_with_checks,
     idle_installation,
-    random_history_plan,
 )
 from harness.benchmarks.history_copy import copy_history
 from harness.clock import format_timestamp
@@ -29,7 +29,7 @@ MAX_REPORT_SECONDS = 3.0
 MAX_GROWTH_FACTOR = 12
 MAX_QUANTILE_ERROR = 0.02
 MAX_MONITORS_WITH_RECENT_CHECKS = 2_000
-RUNS = 3
+RUNS_PER_REPORT = 3
 
 
 def verify_report(
@@ -43,14 +43,16 @@ def verify_report(
 
     assert sum(row["figures"]["checks"]["total"] > 0 for row in rows.values()) == monitor_count
     for (monitor, region), generated_checks in checks.items():
-        in_period = [check for check in generated_checks if period[0] <= check.at < period[1]]
-        durations = sorted(check.duration_ms for check in in_period if check.succeeded)
+        checks_in_period = [
+            check for check in generated_checks if period[0] <= check.at < period[1]
+        ]
+        durations = sorted(check.duration_ms for check in checks_in_period if check.succeeded)
         reported_stats = next(
             entry["checks"] for entry in rows[monitor]["regions"] if entry["region"] == region
         )
         assert (reported_stats["total"], reported_stats["failed"]) == (
-            len(in_period),
-            len(in_period) - len(durations),
+            len(checks_in_period),
+            len(checks_in_period) - len(durations),
         ), (
             monitor,
             region,
@@ -74,11 +76,11 @@ def time_report(api: Api, query: str) -> float:
     return time.monotonic() - started_at
 
 
-def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
+def measure_report_times(options: argparse.Namespace, monitor_count: int) -> list[float]:
     """Returns the median report time in seconds for a completed month and for the current month."""
     regions = REGIONS[: options.regions]
     medians = []
-    plan = random_history_plan(monitor_count, regions, options.days + 2)
+    plan = build_history_plan(monitor_count, regions, options.days + 2)
     with idle_installation(options.programs, None, regions) as installation:
         api = installation.api
         control_plane = installation.control_plane
@@ -109,7 +111,7 @@ def measure(options: argparse.Namespace, monitor_count: int) -> list[float]:
                     "time_zone": "Europe/Berlin",
                 }
             )
-            times = [time_report(api, query) for _ in range(RUNS)]
+            times = [time_report(api, query) for _ in range(RUNS_PER_REPORT)]
             verify_report(api, checks, query, (start, period_end), monitor_count)
             print(
                 f"| {monitor_count:,} | {name} | {median(times):.2f} s | {max(times):.2f} s |",
@@ -142,14 +144,17 @@ def main() -> int:
     if parser.parse_args().small:
         parser.set_defaults(**SMALL_RUN_OPTIONS)
     options = parser.parse_args()
-    print(f"| monitors | period | median of {RUNS} | slowest |\n|---|---|---|---|", flush=True)
+    print(
+        f"| monitors | period | median of {RUNS_PER_REPORT} | slowest |\n|---|---|---|---|",
+        flush=True,
+    )
 
-    times = [measure(options, monitor_count) for monitor_count in options.monitors]
-    is_quick = all(
+    times = [measure_report_times(options, monitor_count) for monitor_count in options.monitors]
+    meets_speed_goals = all(
         small_seconds <= MAX_REPORT_SECONDS and large_seconds <= small_seconds * MAX_GROWTH_FACTOR
         for small_seconds, large_seconds in zip(times[0], times[-1], strict=True)
     )
-    return 0 if options.small or is_quick else 1
+    return 0 if options.small or meets_speed_goals else 1
 
 
 sys.exit(main())

@@ -1,4 +1,4 @@
-"""Runs one measurement, and fails if it misses a goal."""
+"""Runs one load test, and fails if it misses a performance goal."""
 
 import argparse
 import os
@@ -8,7 +8,7 @@ from pathlib import Path
 from . import api_load, bulk, failover, migration, prometheus_comparison, reconnect, storm
 
 # The size options that each benchmark accepts, and their defaults.
-DEFAULT_SIZES = {
+DEFAULT_SIZES_BY_BENCHMARK = {
     "storm": {"monitors": 10_000, "interval": 30, "replicas": 1},
     "prometheus": {"monitors": 3_000, "interval": 30},
     "bulk": {"monitors": 10_000},
@@ -18,14 +18,14 @@ DEFAULT_SIZES = {
     # These defaults produce a 1 GB SQLite database.
     "migration": {"monitors": 400, "interval": 30, "days": 90},
 }
-POSTGRES_ONLY_PARTS = ("failover", "migration")
+POSTGRES_ONLY_BENCHMARKS = ("failover", "migration")
 
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python3 -m harness.benchmarks.scale", description=__doc__
     )
-    parser.add_argument("part", choices=DEFAULT_SIZES)
+    parser.add_argument("part", choices=DEFAULT_SIZES_BY_BENCHMARK)
     parser.add_argument("--programs", type=Path, default=os.environ.get("HYPERVERGE_TEST_BIN_DIR"))
     parser.add_argument("--database", choices=("sqlite", "postgres"), help="by default both")
     parser.add_argument("--monitors", type=int)
@@ -41,11 +41,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--failovers", type=int, help="PostgreSQL failovers")
     parser.add_argument("--seed", type=int, help="random seed for kills and outages")
     parser.add_argument("--days", type=int, help="days of history to migrate")
-    parser.set_defaults(**DEFAULT_SIZES[parser.parse_args().part])
+    parser.set_defaults(**DEFAULT_SIZES_BY_BENCHMARK[parser.parse_args().part])
     return parser.parse_args()
 
 
-def run(options: argparse.Namespace, database: str) -> list[str]:
+def run_benchmark(options: argparse.Namespace, database: str) -> list[str]:
     bin_dir = options.programs
     monitors = options.monitors
     interval = options.interval
@@ -76,11 +76,15 @@ def run(options: argparse.Namespace, database: str) -> list[str]:
 def main() -> int:
     options = parse_options()
     missed_goals = []
-    selected_database = "postgres" if options.part in POSTGRES_ONLY_PARTS else options.database
-    sizes = " ".join(f"--{name} {getattr(options, name)}" for name in DEFAULT_SIZES[options.part])
+    selected_database = "postgres" if options.part in POSTGRES_ONLY_BENCHMARKS else options.database
+    sizes = " ".join(
+        f"--{name} {getattr(options, name)}" for name in DEFAULT_SIZES_BY_BENCHMARK[options.part]
+    )
     for database in [selected_database] if selected_database else ["sqlite", "postgres"]:
         print(f"{options.part} {sizes} --database {database}", flush=True)
-        missed_goals += [f"missed on {database}: {goal}" for goal in run(options, database)]
+        missed_goals += [
+            f"missed on {database}: {goal}" for goal in run_benchmark(options, database)
+        ]
     print("\n".join(missed_goals) or "all goals hold")
     return bool(missed_goals)
 

@@ -10,20 +10,20 @@ from harness.limits import REGIONS, START_TIMEOUT
 
 from .database import query_int
 from .large_installation import large_installation
-from .storm import is_steady_state, nginx_targets, start_workload
+from .storm import is_steady_state, serve_nginx_targets, start_workload
 
 K6_SCRIPT = Path(__file__).parents[4] / "deploy" / "k6" / "api.js"
-MAX_P95_MS = 50
+MAX_P95_RESPONSE_MS = 50
 DURATION_METRIC = "http_req_duration"
 # The exit status of k6 after a complete run that missed a threshold.
-THRESHOLD_EXIT_CODE = 99
+K6_THRESHOLD_MISSED_EXIT_CODE = 99
 
 
 def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: int) -> list[str]:
     """Runs the benchmark, and returns a description of each missed goal."""
     with (
         large_installation(bin_dir, postgres_url, REGIONS) as installation,
-        nginx_targets(installation) as addresses,
+        serve_nginx_targets(installation) as addresses,
     ):
         start_workload(installation, addresses, monitor_count, interval)
         sleep(interval)
@@ -56,7 +56,7 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
             command, check=False, env=environment, stdout=subprocess.DEVNULL
         ).returncode
 
-        if status not in (0, THRESHOLD_EXIT_CODE):
+        if status not in (0, K6_THRESHOLD_MISSED_EXIT_CODE):
             raise HarnessError(f"k6 ended with status {status}")
         installation.require_alive()
         metrics = json.loads(summary_file.read_text())["metrics"]
@@ -78,6 +78,7 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
 
     goals = {
         "no request fails": metrics["http_req_failed"]["value"] == 0,
-        f"p95 is under {MAX_P95_MS} ms": metrics[DURATION_METRIC]["p(95)"] < MAX_P95_MS,
+        f"p95 is under {MAX_P95_RESPONSE_MS} ms": metrics[DURATION_METRIC]["p(95)"]
+        < MAX_P95_RESPONSE_MS,
     }
     return [goal for goal, is_met in goals.items() if not is_met]

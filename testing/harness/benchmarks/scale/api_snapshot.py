@@ -23,8 +23,8 @@ TIME_DEPENDENT_FIELDS = {
 MAX_ITEMS_PER_COLLECTION = 50
 
 
-def readable_paths(api: Api, start: float, end: float) -> Iterator[str]:
-    """Yields each path with its query, expanding `{id}` for the first items of each collection."""
+def list_get_urls(api: Api, start: float, end: float) -> Iterator[str]:
+    """Yields a URL for each GET endpoint, replacing `{id}` with the IDs of existing resources."""
     time_parameters = {
         "from": format_timestamp(start),
         "to": format_timestamp(end),
@@ -53,7 +53,7 @@ def readable_paths(api: Api, start: float, end: float) -> Iterator[str]:
             yield f"{path}?{query}"
 
 
-def normalised_response(api: Api, path: str) -> str:
+def fetch_normalised_response(api: Api, path: str) -> str:
     """Returns the status and body as text, without the values that change between requests."""
     while (response := api.raw_request("GET", path))[0] == 429:
         sleep(1)

@@ -24,7 +24,9 @@ class ApplyCost:
     slowest_ready_seconds: float
 
 
-def measure(bin_dir: Path, postgres_url: str | None, count: int) -> dict[str, ApplyCost]:
+def measure_bulk_operations(
+    bin_dir: Path, postgres_url: str | None, count: int
+) -> dict[str, ApplyCost]:
     with (
         large_installation(bin_dir, postgres_url, ()) as installation,
         ThreadPoolExecutor(3) as pool,
@@ -92,8 +94,8 @@ def measure(bin_dir: Path, postgres_url: str | None, count: int) -> dict[str, Ap
 
 def run(bin_dir: Path, postgres_url: str | None, monitor_count: int) -> list[str]:
     """Runs the benchmark, and returns a description of each missed goal."""
-    small_costs = measure(bin_dir, postgres_url, monitor_count // 10)
-    large_costs = measure(bin_dir, postgres_url, monitor_count)
+    small_costs = measure_bulk_operations(bin_dir, postgres_url, monitor_count // 10)
+    large_costs = measure_bulk_operations(bin_dir, postgres_url, monitor_count)
     goals = {}
     for name, cost in large_costs.items():
         goals[f"{name} takes {MAX_GROWTH_FACTOR} times as long at most"] = (

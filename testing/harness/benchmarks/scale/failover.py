@@ -1,7 +1,7 @@
 """Kills replicas and the PostgreSQL primary during outages, and checks for lost or duplicate data.
 
-The run is one round of the timeline test, so it verifies history, incidents, notifications, reports
-and SLOs.
+It reuses `harness.timeline`, which compares history, incidents, notifications, reports and SLOs
+with the outages that the test injected.
 """
 
 import time
@@ -29,25 +29,27 @@ from . import ledger
 from .database import query_int
 from .large_installation import large_installation, start_replicas
 
-SECONDS_PER_EVENT = 1.2
+SECONDS_BETWEEN_KILLS = 1.2
 # The fraction of targets that start failing at each kill or failover.
-FAILING_FRACTION = 0.01
-# The range of outage durations. Even the shortest must trigger a notification.
-FAULT_SECONDS = (15.0, 25.0)
-SECONDS_BETWEEN_FAULTS = 20.0
+FAILING_TARGET_FRACTION = 0.01
+# Even the shortest outage must be long enough to trigger a notification.
+OUTAGE_SECONDS_RANGE = (15.0, 25.0)
+MIN_SECONDS_BETWEEN_OUTAGES = 20.0
 
 
-def break_targets(test_round: Round, rng: Random) -> None:
+def start_random_outages(test_round: Round, rng: Random) -> None:
     now = time.time()
     logs = [monitor.log for monitor in test_round.monitors]
     healthy_logs = [
         log
         for log in logs
-        if all(fault.span.end + SECONDS_BETWEEN_FAULTS < now for fault in log.faults)
+        if all(fault.span.end + MIN_SECONDS_BETWEEN_OUTAGES < now for fault in log.faults)
     ]
-    for log in rng.sample(healthy_logs, min(len(healthy_logs), ceil(FAILING_FRACTION * len(logs)))):
+    for log in rng.sample(
+        healthy_logs, min(len(healthy_logs), ceil(FAILING_TARGET_FRACTION * len(logs)))
+    ):
         log.faults.append(
-            Fault("all-regions", Span(now, now + rng.uniform(*FAULT_SECONDS)), "down")
+            Fault("all-regions", Span(now, now + rng.uniform(*OUTAGE_SECONDS_RANGE)), "down")
         )
 
 
@@ -66,9 +68,9 @@ def inject_failures(
         int((index + 0.5) * event_count / failover_count) for index in range(failover_count)
     }
     for event in range(event_count):
-        break_targets(test_round, rng)
+        start_random_outages(test_round, rng)
         # Agents send results once a second, so jitter spreads the kills across that cycle.
-        sleep_until(start + (event + rng.random()) * SECONDS_PER_EVENT)
+        sleep_until(start + (event + rng.random()) * SECONDS_BETWEEN_KILLS)
         started_at = time.time()
         if event in failover_steps:
             pair.fail_over()
@@ -89,10 +91,10 @@ def inject_failures(
             )
 
     session_count = len(list(ledger.agent_log_entries(installation, "session established")))
-    results = ledger.acknowledged_results(installation).total()
+    acknowledged_count = ledger.acknowledged_results(installation).total()
     print(f"{kill_count} kills and {failover_count} failovers took {time.time() - start:.0f} s")
     print(
-        f"until then: {session_count} sessions, {results} results acknowledged, "
+        f"until then: {session_count} sessions, {acknowledged_count} results acknowledged, "
         f"{len(installation.notifications)} notifications",
         flush=True,
     )
@@ -105,7 +107,11 @@ def inject_failures(
 
 
 def wait_for_backlog(test_round: Round) -> None:
-    """Polls the database, because repeated full comparisons would stall the in-process targets."""
+    """Waits until the control plane has stored all results and updated the uptime history.
+
+    This polls the database, because repeatedly verifying every monitor through the API would stall
+    the target servers, which run in this process.
+    """
     end = int(test_round.span.end * 1000)
     backlog_sql = f"""SELECT (SELECT count(*) FROM agents WHERE complete_through < {end})
         + (SELECT count(*) FROM outdated_records WHERE from_at < {end})"""
@@ -120,7 +126,7 @@ def wait_for_backlog(test_round: Round) -> None:
     )
 
 
-def compare_with_truth(test_round: Round) -> Iterator[str]:
+def compare_with_injected_outages(test_round: Round) -> Iterator[str]:
     wait_for_backlog(test_round)
     test_round.poll_until_correct(list(test_round.monitors), SETTLE_TIMEOUT)
     comparisons = test_round.comparisons.values()
@@ -140,8 +146,7 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
     print(f"{fault_count} outages, {len(test_round.installation.notifications)} notifications")
     print(f"the largest error of a down time is {error:.2f} intervals", flush=True)
 
-    # Require that every outage was fully observed, because the timeline checks skip any that
-    # wasn't.
+    # The comparison skips outages whose start or end no agent saw, so require that there are none.
     if observed_outages != fault_count:
         yield (
             f"the agents see each of the {fault_count} outages from beginning to end, "
@@ -158,7 +163,7 @@ def compare_with_truth(test_round: Round) -> Iterator[str]:
 
 def find_missed_goals(test_round: Round) -> list[str]:
     installation = test_round.installation
-    missed_goals = list(compare_with_truth(test_round))
+    missed_goals = list(compare_with_injected_outages(test_round))
     # A killed replica still holds the leases on its deliveries. Wait for the leases to expire, so
     # that another replica can retry the deliveries.
     with suppress(HarnessError):
@@ -186,7 +191,7 @@ def run(
         alert_receivers = AlertReceivers(installation)
         replicas = start_replicas(installation, replica_count)
         for agent in installation.agents.values():
-            ledger.log_acknowledgements(agent)
+            ledger.enable_acknowledgement_logging(agent)
             agent.start()
 
         plans = [

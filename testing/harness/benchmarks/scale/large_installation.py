@@ -13,7 +13,7 @@ from harness.programs import Config, ControlPlane
 def large_installation(
     bin_dir: Path, postgres_url: str | None, regions: tuple[str, ...]
 ) -> Iterator[Installation]:
-    """Starts an installation with the default delays. Its agents are enrolled but not started."""
+    """Starts an installation with production timings. Its agents are enrolled but not started."""
     with new_installation(bin_dir, postgres_url, {"limits.monitors": 200_000}) as installation:
         for region in regions:
             installation.enrol_agent(region)

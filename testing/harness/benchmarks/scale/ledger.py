@@ -31,7 +31,7 @@ SENT_DELIVERIES_SQL = (
 )
 
 
-def log_acknowledgements(agent: Program) -> None:
+def enable_acknowledgement_logging(agent: Program) -> None:
     agent.configure({"log.level": "info,hyperverge_agent::spool=debug"})
 
 

@@ -13,9 +13,9 @@ from harness.programs import ControlPlane
 
 from .database import query_int
 from .profile import TransactionProfile
-from .usage import peak_megabytes, server_cpu_seconds, time_request, written_bytes
+from .usage import disk_bytes_written, peak_memory_megabytes, server_cpu_seconds, time_request
 
-CONSOLE_PATHS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
+CONSOLE_API_PATHS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
 # Matches how often the console polls for dashboard updates.
 CONSOLE_POLL_SECONDS = 2
 LAG_SAMPLE_SECONDS = 5
@@ -29,7 +29,7 @@ class PhaseStats:
     slowest_request_seconds: float
     first_page_seconds: float
     bytes_per_second: float
-    # The maximum ingestion lag during the phase.
+    # The furthest that stored check results fell behind real time during the phase.
     lag_seconds: float
 
 
@@ -42,8 +42,8 @@ class PhaseMeter:
     profile: TransactionProfile | None = None
     dashboard_path: str = "board"
 
-    def peak_megabytes(self) -> list[int]:
-        return [peak_megabytes(replica) for replica in self.replicas]
+    def peak_memory_megabytes(self) -> list[int]:
+        return [peak_memory_megabytes(replica) for replica in self.replicas]
 
     def cpu_seconds(self) -> list[float]:
         """Returns the CPU time of each replica, followed by that of PostgreSQL."""
@@ -54,7 +54,7 @@ class PhaseMeter:
         ]
 
     def lag_seconds(self) -> float:
-        """Returns how far ingestion is behind for the slowest agent."""
+        """Returns how many seconds the slowest agent's stored results are behind real time."""
         return time.time() - query_int(self.installation, INGESTED_UNTIL_SQL) / 1000
 
     def poll_dashboard(self) -> None:
@@ -70,7 +70,7 @@ class PhaseMeter:
         }
         requests["whole board" if self.dashboard_path == "board" else "board"] = self.poll_dashboard
         requests |= {
-            path.partition("?")[0]: partial(call_api, "GET", path) for path in CONSOLE_PATHS
+            path.partition("?")[0]: partial(call_api, "GET", path) for path in CONSOLE_API_PATHS
         }
         requests["edit"] = partial(call_api, "PATCH", "monitors/idle", label_patch)
         return {name: time_request(request) for name, request in requests.items()}
@@ -83,19 +83,19 @@ class PhaseMeter:
         until: Callable[[], bool] = lambda: False,
         poll_interval: float = 0.5,
     ) -> PhaseStats:
-        """Measures for `seconds`, or until `until` returns true.
+        """Measures resource usage for `seconds`, or until the `until` callback returns true.
 
         With `simulate_user`, it also times the requests that an open console would send.
         """
         cpu_before = self.cpu_seconds()
         started_at = time.monotonic()
         self.dashboard_path = "board"
-        written_before = written_bytes(self.replicas, self.postgres_url)
+        written_before = disk_bytes_written(self.replicas, self.postgres_url)
         response_times: dict[str, list[float]] = defaultdict(list)
-        lags: list[float] = []
+        lag_samples: list[float] = []
         while time.monotonic() - started_at < seconds and not until():
-            if time.monotonic() - started_at >= LAG_SAMPLE_SECONDS * len(lags):
-                lags.append(self.lag_seconds())
+            if time.monotonic() - started_at >= LAG_SAMPLE_SECONDS * len(lag_samples):
+                lag_samples.append(self.lag_seconds())
             if simulate_user:
                 for request, response_time in self.time_console_requests().items():
                     response_times[request].append(response_time)
@@ -108,14 +108,14 @@ class PhaseMeter:
             (end - start) / sample_seconds
             for start, end in zip(cpu_before, self.cpu_seconds(), strict=True)
         ]
-        bytes_written = written_bytes(self.replicas, self.postgres_url) - written_before
+        bytes_written = disk_bytes_written(self.replicas, self.postgres_url) - written_before
         write_rate = bytes_written / sample_seconds
-        lag = max([*lags, self.lag_seconds()])
+        lag = max([*lag_samples, self.lag_seconds()])
 
         cores_by_process = " + ".join(f"{used_cores:.1%}" for used_cores in cores)
         print(
             f"{name}: {elapsed:.0f} s, {sum(cores):.1%} of a core ({cores_by_process}), "
-            f"{self.peak_megabytes()} MB, writes {write_rate / 1000:.0f} KB/s, "
+            f"{self.peak_memory_megabytes()} MB, writes {write_rate / 1000:.0f} KB/s, "
             f"{len(self.notifications)} notifications, up to {lag:.0f} s behind",
             flush=True,
         )

@@ -14,9 +14,9 @@ from urllib.parse import urlsplit
 from harness.alerting import AlertReceivers
 from harness.benchmarks.generated_history import (
     DAY,
+    build_history_plan,
     create_monitors,
     generate_history,
-    random_history_plan,
 )
 from harness.benchmarks.history_copy import copy_history
 from harness.clock import format_timestamp, wait_for
@@ -24,7 +24,7 @@ from harness.database import query, scratch_database
 from harness.installation import Installation
 from harness.limits import REGIONS, START_TIMEOUT
 
-from .api_snapshot import normalised_response, readable_paths
+from .api_snapshot import fetch_normalised_response, list_get_urls
 from .large_installation import large_installation
 
 # The other monitors get copies of this history, which is much faster than generating it.
@@ -61,7 +61,7 @@ def check_unusable_databases_rejected(installation: Installation, url: str) -> N
     )
 
 
-def start_api(installation: Installation) -> None:
+def start_api_role(installation: Installation) -> None:
     """Starts only the API role, so that no background task modifies the database."""
     installation.control_plane.start_and_wait("--roles", "api")
 
@@ -160,7 +160,7 @@ def run(
         # Creates channels with secrets, which the migration must preserve.
         AlertReceivers(installation)
 
-        plan = random_history_plan(monitor_count, REGIONS, days)
+        plan = build_history_plan(monitor_count, REGIONS, days)
         create_monitors(installation, plan, interval)
         generate_history(
             installation, replace(plan, monitors=plan.monitors[:GENERATED_MONITOR_COUNT])
@@ -176,11 +176,11 @@ def run(
         assert_command_output(installation, ("serve",), 1, "did not finish")
 
         control_plane.configure(sqlite_settings)
-        start_api(installation)
+        start_api_role(installation)
         ping_path = create_sample_resources(installation)
         responses_before = {
-            path: normalised_response(installation.api, path)
-            for path in readable_paths(installation.api, time.time() - days * DAY, time.time())
+            path: fetch_normalised_response(installation.api, path)
+            for path in list_get_urls(installation.api, time.time() - days * DAY, time.time())
         }
         # Kill the process so that the latest rows exist only in SQLite's write-ahead log.
         control_plane.stop(kill=True)
@@ -197,12 +197,14 @@ def run(
         assert file_sha256(file) == source_digest, "the source has changed"
 
         control_plane.configure(postgres_settings)
-        start_api(installation)
+        start_api_role(installation)
         differences = []
         for path, text in responses_before.items():
             if lines := list(
                 difflib.unified_diff(
-                    text.splitlines(), normalised_response(installation.api, path).splitlines(), n=0
+                    text.splitlines(),
+                    fetch_normalised_response(installation.api, path).splitlines(),
+                    n=0,
                 )
             ):
                 differences.append(f"GET {path} is the same: {' '.join(lines[2:20])}")

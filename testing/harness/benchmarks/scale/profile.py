@@ -16,7 +16,7 @@ COMMON_CTE_PATTERN = re.compile(r"WITH listed AS .*?(jsonb?_each\(\$\d+\)\)| AS 
 
 @dataclass
 class QueryCost:
-    """Totals for one call site or statement."""
+    """The total database time and row count of one call site or SQL statement."""
 
     count: int = 0
     statements: int = 0
@@ -50,7 +50,7 @@ class TransactionProfile:
     logs: list[Path]
     offsets: dict[Path, int] = field(default_factory=dict)
 
-    def new_lines(self) -> Iterator[bytes]:
+    def read_new_transaction_lines(self) -> Iterator[bytes]:
         for path in self.logs:
             with path.open("rb") as log:
                 log.seek(self.offsets.get(path, 0))
@@ -65,7 +65,7 @@ class TransactionProfile:
         """Formats the transactions that were logged since the previous call."""
         by_caller: dict[str, QueryCost] = defaultdict(QueryCost)
         by_statement: dict[tuple[str, str], QueryCost] = defaultdict(QueryCost)
-        for line in map(json.loads, self.new_lines()):
+        for line in map(json.loads, self.read_new_transaction_lines()):
             caller = line["caller"].removeprefix("control-plane/").replace("/src", "")
             statements = json.loads(line["statements"])
             rows = sum(statement["rows"] for statement in statements)

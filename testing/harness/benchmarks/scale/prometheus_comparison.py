@@ -22,7 +22,7 @@ from .storm import (
     MEASUREMENT_SECONDS,
     TARGET_HOST_COUNT,
     WARM_UP_SECONDS,
-    nginx_targets,
+    serve_nginx_targets,
     start_workload,
 )
 from .usage import server_cpu_seconds
@@ -31,10 +31,10 @@ MIN_STEADY_CPU_RATIO = 6
 MIN_OUTAGE_CPU_RATIO = 4
 
 
-def prometheus_configs(
+def build_prometheus_configs(
     urls: list[str], interval: int, exporter: str, alertmanager: str, webhook: str
 ) -> dict[str, object]:
-    """The configuration files by name. JSON is valid YAML."""
+    """Returns the contents of each configuration file, keyed by file name without `.yml`."""
     relabel_rules: list[object] = [
         {"source_labels": ["__address__"], "target_label": label}
         for label in ("instance", "__param_target")
@@ -72,7 +72,7 @@ def prometheus_configs(
 
 
 @contextmanager
-def prometheus_stack(
+def run_prometheus_stack(
     installation: Installation, urls: list[str], interval: int, notifications: list[bytes]
 ) -> Iterator[Callable[[], float]]:
     """Runs the Prometheus stack, and yields a function that returns its total CPU seconds."""
@@ -88,7 +88,7 @@ def prometheus_stack(
     exporter, alertmanager, server = (
         free_address(next(installation.target_hosts)) for _ in range(3)
     )
-    for name, content in prometheus_configs(
+    for name, content in build_prometheus_configs(
         urls, interval, exporter, alertmanager, webhook
     ).items():
         (directory / f"{name}.yml").write_text(json.dumps(content))
@@ -118,7 +118,7 @@ def prometheus_stack(
         yield lambda: sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
-def measure(
+def measure_cpu_usage(
     name: str,
     installation: Installation,
     read_cpu_seconds: Callable[[], float],
@@ -150,15 +150,15 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
     """Runs the benchmark, and returns a description of each missed goal."""
     with (
         large_installation(bin_dir, postgres_url, REGIONS) as installation,
-        nginx_targets(installation) as addresses,
+        serve_nginx_targets(installation) as addresses,
     ):
         urls = [
             f"http://{addresses[index % TARGET_HOST_COUNT]}/{'odd' if index % 2 else 'even'}/{index}"
             for index in range(monitor_count)
         ]
         alerts: list[bytes] = []
-        with prometheus_stack(installation, urls, interval, alerts) as prometheus_cpu_seconds:
-            prometheus_cores = measure(
+        with run_prometheus_stack(installation, urls, interval, alerts) as prometheus_cpu_seconds:
+            prometheus_cores = measure_cpu_usage(
                 "Prometheus", installation, prometheus_cpu_seconds, alerts, interval
             )
 
@@ -167,7 +167,7 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
                 agent.cpu_seconds() for agent in installation.agents.values()
             )
 
-        hyperverge_cores = measure(
+        hyperverge_cores = measure_cpu_usage(
             "HyperVerge",
             installation,
             read_cpu_seconds,
@@ -184,10 +184,10 @@ def run(bin_dir: Path, postgres_url: str | None, monitor_count: int, interval: i
         f"and {outage_ratio:.1f} times in the outage"
     )
 
-    outage_met = outage_ratio >= MIN_OUTAGE_CPU_RATIO
-    steady_met = steady_ratio >= MIN_STEADY_CPU_RATIO
+    meets_outage_goal = outage_ratio >= MIN_OUTAGE_CPU_RATIO
+    meets_steady_goal = steady_ratio >= MIN_STEADY_CPU_RATIO
     goals = {
-        f"Prometheus needs {MIN_STEADY_CPU_RATIO} times our CPU time at rest": steady_met,
-        f"Prometheus needs {MIN_OUTAGE_CPU_RATIO} times our CPU time in the outage": outage_met,
+        f"Prometheus needs {MIN_STEADY_CPU_RATIO} times our CPU time at rest": meets_steady_goal,
+        f"Prometheus needs {MIN_OUTAGE_CPU_RATIO} times our CPU time in the outage": meets_outage_goal,
     }
     return [goal for goal, is_met in goals.items() if not is_met]

@@ -18,8 +18,8 @@ from harness.limits import START_TIMEOUT
 
 from .database import query_int
 from .large_installation import large_installation
-from .storm import nginx_targets
-from .usage import peak_megabytes, server_cpu_seconds
+from .storm import serve_nginx_targets
+from .usage import peak_memory_megabytes, server_cpu_seconds
 
 MAX_RECOVERY_SECONDS = 30.0
 REGION_COUNT = 10
@@ -71,7 +71,7 @@ def start_agents(installation: Installation, state_root: Path, count: int) -> No
         list(pool.map(start_agent, range(count)))
 
 
-def time_stages(
+def measure_time_to_stages(
     installation: Installation, stages: Mapping[str, str], since: float
 ) -> dict[str, float]:
     """Returns the seconds until all agents reached each stage, or infinity on timeout.
@@ -104,7 +104,7 @@ def time_stages(
 
 
 def wait_for_stage(installation: Installation, stage: str, sql: str) -> None:
-    if time_stages(installation, {stage: sql}, time.time())[stage] == inf:
+    if measure_time_to_stages(installation, {stage: sql}, time.time())[stage] == inf:
         raise HarnessError(f"not all agents {stage}")
 
 
@@ -115,7 +115,7 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
             prefix="hyperverge-agents-", dir=AGENT_STATE_ROOT
         ) as state_root,
         large_installation(bin_dir, postgres_url, ()) as installation,
-        nginx_targets(installation) as addresses,
+        serve_nginx_targets(installation) as addresses,
     ):
         started_at = time.time()
         monitor_numbers = count_up()
@@ -158,12 +158,12 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
         cpu_before = server_cpu_seconds(installation, postgres_url)
         add_monitors(1)
 
-        seconds_by_stage = time_stages(installation, RECOVERY_STAGES, restarted_at)
+        seconds_by_stage = measure_time_to_stages(installation, RECOVERY_STAGES, restarted_at)
         for stage, seconds in seconds_by_stage.items():
             print(f"all {agent_count} agents {stage} after {seconds:.1f} s")
         print(
             f"CPU {server_cpu_seconds(installation, postgres_url) - cpu_before:.1f} s, "
-            f"{peak_megabytes(installation.control_plane)} MB",
+            f"{peak_memory_megabytes(installation.control_plane)} MB",
             flush=True,
         )
 

@@ -20,18 +20,18 @@ TARGET_HOST_COUNT = 200
 MAX_MONITORS_FOR_STRICT_GOALS = 10_000
 APPLY_BATCH_SIZE = 500
 # Monitors that join an alert group late are notified a minute after the first alert.
-SETTLE_SECONDS = 60
+ALERT_GROUP_SETTLE_SECONDS = 60
 WARM_UP_SECONDS = 15
 # Long enough to include the background tasks that run once a minute.
 MEASUREMENT_SECONDS = 60
 UNKNOWN_MONITORS_PATH = "monitors?state=unknown&limit=1"
 DOWN_MONITORS_SQL = "SELECT count(*) FROM monitor_states WHERE verdict = 'down'"
-# The control plane treats results with more lag than this as late.
-MAX_LAG_SECONDS = 30
+# The control plane treats a check result as late if it arrives more than this long after the check.
+MAX_INGESTION_LAG_SECONDS = 30
 
 
 @contextmanager
-def nginx_targets(installation: Installation) -> Iterator[list[str]]:
+def serve_nginx_targets(installation: Installation) -> Iterator[list[str]]:
     """Runs nginx, and yields the addresses that it listens on.
 
     `/NAME/` returns HTTP 503 while a file called NAME exists in the installation's directory.
@@ -123,7 +123,7 @@ def start_workload(
 
 
 def is_steady_state(installation: Installation) -> bool:
-    """Returns whether the initial background work for new monitors has finished."""
+    """Returns whether the history and baseline jobs for newly created monitors have finished."""
     return not query_int(
         installation,
         "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands "
@@ -143,9 +143,9 @@ def was_notified(meter: PhaseMeter, monitor_prefix: str) -> bool:
     return any(f'"{monitor_prefix}'.encode() in body for body in meter.notifications)
 
 
-def has_caught_up(meter: PhaseMeter) -> bool:
+def has_ingestion_caught_up(meter: PhaseMeter) -> bool:
     return (
-        meter.lag_seconds() < MAX_LAG_SECONDS
+        meter.lag_seconds() < MAX_INGESTION_LAG_SECONDS
         and all_incidents_resolved(meter.installation)
         and all_monitors_have_verdicts(meter.installation)
     )
@@ -182,7 +182,7 @@ class OutageStats:
     is_resolved: bool
 
     @property
-    def phases_with_user(self) -> list[PhaseStats]:
+    def phases_with_console_requests(self) -> list[PhaseStats]:
         return [self.onset, self.settling, self.recovery]
 
 
@@ -205,7 +205,9 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
     )
 
     alert_seconds = unrelated_alert.seconds + same_channel_alert.seconds
-    settling = meter.measure_phase("outage settles", SETTLE_SECONDS + interval - alert_seconds)
+    settling = meter.measure_phase(
+        "outage settles", ALERT_GROUP_SETTLE_SECONDS + interval - alert_seconds
+    )
     sustained = meter.measure_phase("outage lasts", MEASUREMENT_SECONDS, simulate_user=False)
     down_count = query_int(installation, DOWN_MONITORS_SQL)
 
@@ -219,7 +221,7 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
         "catching up",
         10 * interval,
         simulate_user=False,
-        until=lambda: has_caught_up(meter),
+        until=lambda: has_ingestion_caught_up(meter),
         poll_interval=5,
     )
 
@@ -236,30 +238,37 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
     )
 
 
-def general_goals(meter: PhaseMeter, stats: OutageStats, monitor_count: int) -> dict[str, bool]:
+def evaluate_general_goals(
+    meter: PhaseMeter, stats: OutageStats, monitor_count: int
+) -> dict[str, bool]:
     """Returns whether each goal was met. These goals apply to installations of any size."""
     # Half of the generated monitors fail, plus the two unrelated monitors.
     expected_down = monitor_count // 2 + 2
     alert_seconds = stats.unrelated_alert.seconds + stats.same_channel_alert.seconds
     max_megabytes = 300 if monitor_count <= MAX_MONITORS_FOR_STRICT_GOALS else 1_024
-    outage_phases = [*stats.phases_with_user, stats.unrelated_alert, stats.sustained]
+    outage_phases = [*stats.phases_with_console_requests, stats.unrelated_alert, stats.sustained]
     max_lag = max(phase.lag_seconds for phase in outage_phases)
-    slowest_first_page = max(phase.first_page_seconds for phase in stats.phases_with_user)
+    slowest_first_page = max(
+        phase.first_page_seconds for phase in stats.phases_with_console_requests
+    )
 
     return {
         f"each failing monitor is down, not {stats.down_count}": stats.down_count == expected_down,
         "no notification mentions a healthy monitor": not was_notified(meter, "even-"),
         "everything resolves": stats.is_resolved,
-        "the control plane catches up": has_caught_up(meter),
+        "the control plane catches up": has_ingestion_caught_up(meter),
         "unrelated outages are notified within 30 s": alert_seconds < 30,
-        f"memory stays under {max_megabytes} MB": max(meter.peak_megabytes()) < max_megabytes,
+        f"memory stays under {max_megabytes} MB": max(meter.peak_memory_megabytes())
+        < max_megabytes,
         "results are at most 60 s behind": max_lag <= 60,
         "the dashboard's first page loads within 1 s": slowest_first_page < 1,
     }
 
 
-def efficiency_goals(stats: OutageStats, checks_per_second: float) -> dict[str, bool]:
-    slowest_request = max(phase.slowest_request_seconds for phase in stats.phases_with_user)
+def evaluate_efficiency_goals(stats: OutageStats, checks_per_second: float) -> dict[str, bool]:
+    slowest_request = max(
+        phase.slowest_request_seconds for phase in stats.phases_with_console_requests
+    )
     normal_cores = stats.steady_state.cores
     write_rate = stats.steady_state.bytes_per_second
 
@@ -282,7 +291,7 @@ def run(
     """Runs the benchmark, and returns a description of each missed goal."""
     with (
         large_installation(bin_dir, postgres_url, REGIONS) as installation,
-        nginx_targets(installation) as addresses,
+        serve_nginx_targets(installation) as addresses,
     ):
         replicas = start_replicas(
             installation, replica_count, {"log.level": PROFILE_LOG_LEVEL} if is_profiled else {}
@@ -293,8 +302,8 @@ def run(
 
         warm_up(meter, interval)
         stats = measure_outage(meter, interval)
-        goals = general_goals(meter, stats, monitor_count)
+        goals = evaluate_general_goals(meter, stats, monitor_count)
         if monitor_count <= MAX_MONITORS_FOR_STRICT_GOALS:
-            goals |= efficiency_goals(stats, len(REGIONS) * monitor_count / interval)
+            goals |= evaluate_efficiency_goals(stats, len(REGIONS) * monitor_count / interval)
 
     return [goal for goal, is_met in goals.items() if not is_met]

@@ -23,7 +23,7 @@ def time_request(request: Callable[[], object]) -> float:
     return time.monotonic() - started_at
 
 
-def peak_megabytes(process: Program) -> int:
+def peak_memory_megabytes(process: Program) -> int:
     status = Path(f"/proc/{process.pid}/status").read_text()
     return int(status.partition("VmHWM:")[2].split()[0]) // 1024
 
@@ -55,7 +55,7 @@ def server_cpu_seconds(installation: Installation, postgres_url: str | None) -> 
     return installation.control_plane.cpu_seconds() + ticks / os.sysconf("SC_CLK_TCK")
 
 
-def written_bytes(processes: Iterable[Program], postgres_url: str | None) -> int:
+def disk_bytes_written(processes: Iterable[Program], postgres_url: str | None) -> int:
     """Returns the bytes that the processes and PostgreSQL have written to disk, including logs."""
     total_bytes = 0
     for pid in [*(str(process.pid) for process in processes), *postgres_pids(postgres_url)]:

@@ -1,4 +1,4 @@
-"""A Strawberry GraphQL server."""
+"""Serves a sample GraphQL API with the Strawberry library, for testing GraphQL monitors."""
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 
 import strawberry

@@ -1,4 +1,4 @@
-"""A Django REST framework application with drf-spectacular, and Django's own users."""
+"""Serves a sample Django REST framework API of users and groups, for testing OpenAPI imports."""
 # mypy: disable-error-code="import-not-found, misc, untyped-decorator"
 
 import os
@@ -8,7 +8,7 @@ import django
 from django.conf import settings
 
 IS_FIRST_RELEASE = os.environ["RELEASE"] == "1"
-AUTHENTICATION = [
+AUTHENTICATION_CLASSES = [
     f"rest_framework.authentication.{kind}Authentication" for kind in ("Session", "Basic", "Token")
 ]
 
@@ -29,7 +29,7 @@ settings.configure(
     STATIC_URL="static/",
     REST_FRAMEWORK={
         "DEFAULT_SCHEMA_CLASS": "drf_spectacular.openapi.AutoSchema",
-        "DEFAULT_AUTHENTICATION_CLASSES": AUTHENTICATION,
+        "DEFAULT_AUTHENTICATION_CLASSES": AUTHENTICATION_CLASSES,
         "DEFAULT_PERMISSION_CLASSES": ["rest_framework.permissions.IsAuthenticated"],
         "DEFAULT_PAGINATION_CLASS": "rest_framework.pagination.PageNumberPagination",
         "PAGE_SIZE": 2,
@@ -82,26 +82,28 @@ def build_url_patterns() -> list[object]:
     @extend_schema_view(
         list=extend_schema(operation_id="users_list" if IS_FIRST_RELEASE else "members_list")
     )
-    class Users(viewsets.ModelViewSet):
+    class UserViewSet(viewsets.ModelViewSet):
         queryset = User.objects.order_by("id")
         serializer_class = UserSerializer
 
-    class Groups(viewsets.ModelViewSet):
+    class GroupViewSet(viewsets.ModelViewSet):
         queryset = Group.objects.order_by("id")
         serializer_class = GroupSerializer
 
-    class Permissions(viewsets.ReadOnlyModelViewSet):
+    class PermissionViewSet(viewsets.ReadOnlyModelViewSet):
         queryset = Permission.objects.order_by("id")
         serializer_class = PermissionSerializer
 
-    class Types(viewsets.ReadOnlyModelViewSet):
+    class ContentTypeViewSet(viewsets.ReadOnlyModelViewSet):
         queryset = ContentType.objects.order_by("id")
         serializer_class = TypeSerializer
 
     router = routers.DefaultRouter()
-    router.register("users", Users)
-    router.register("groups", Groups)
-    router.register(*(("permissions", Permissions) if IS_FIRST_RELEASE else ("types", Types)))
+    router.register("users", UserViewSet)
+    router.register("groups", GroupViewSet)
+    router.register(
+        *(("permissions", PermissionViewSet) if IS_FIRST_RELEASE else ("types", ContentTypeViewSet))
+    )
     return [path("api/", include(router.urls)), path("api/schema/", SpectacularAPIView.as_view())]
 
 

@@ -1,4 +1,7 @@
-"""A FastAPI application."""
+"""Serves a sample FastAPI shop, for testing OpenAPI imports.
+
+A route's `name` sets its summary and default operation ID in the OpenAPI document.
+"""
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 
 import os
@@ -14,7 +17,7 @@ from pydantic import BaseModel, Field, HttpUrl
 
 IS_FIRST_RELEASE = os.environ["RELEASE"] == "1"
 CUSTOMER_ID = UUID("3f2b8c1e-5d4a-4e6f-9a7b-1c2d3e4f5a6b")
-logouts: list[datetime] = []
+logout_times: list[datetime] = []
 
 
 class Card(BaseModel):
@@ -60,7 +63,7 @@ class StockByStore(BaseModel):
 def require_token(
     credentials: Annotated[HTTPAuthorizationCredentials, Depends(HTTPBearer())],
 ) -> None:
-    if credentials.credentials != os.environ["TOKEN"] or logouts:
+    if credentials.credentials != os.environ["TOKEN"] or logout_times:
         raise HTTPException(401)
 
 
@@ -79,23 +82,27 @@ def build_order(number: int) -> Order:
     )
 
 
-@app.get("/health")
-def health() -> dict[str, bool]:
+@app.get("/health", name="health")
+def get_health() -> dict[str, bool]:
     return {"ok": True}
 
 
-@app.get("/version", response_class=PlainTextResponse)
-def version() -> str:
+@app.get("/version", response_class=PlainTextResponse, name="version")
+def get_version() -> str:
     return "1.4.2"
 
 
-@app.get("/products", operation_id="list_products" if IS_FIRST_RELEASE else "browse_products")
-def products(limit: Annotated[int, Query(ge=1, le=100)] = 20) -> list[Product]:
+@app.get(
+    "/products",
+    operation_id="list_products" if IS_FIRST_RELEASE else "browse_products",
+    name="products",
+)
+def list_products(limit: Annotated[int, Query(ge=1, le=100)] = 20) -> list[Product]:
     return [Product(sku="tea", price=4, tags={"green"})][:limit]
 
 
-@app.get("/products/{sku}")
-def product(sku: Annotated[str, Path(openapi_examples={"tea": {"value": "tea"}})]) -> Product:
+@app.get("/products/{sku}", name="product")
+def get_product(sku: Annotated[str, Path(openapi_examples={"tea": {"value": "tea"}})]) -> Product:
     if sku != "tea":
         raise HTTPException(404)
     return Product(sku=sku, price=4.5)
@@ -107,51 +114,55 @@ def search(words: Annotated[str, Query(min_length=2, examples=["green tea"])]) -
 
 
 @app.get(
-    "/stock", operation_id="get_stock", response_model=Stock if IS_FIRST_RELEASE else StockByStore
+    "/stock",
+    operation_id="get_stock",
+    response_model=Stock if IS_FIRST_RELEASE else StockByStore,
+    name="stock",
 )
-def stock() -> object:
+def get_stock() -> object:
     return {"count": 3 if IS_FIRST_RELEASE else {"north": 3}}
 
 
 @app.get(
     "/offers" if IS_FIRST_RELEASE else "/coupons",
     operation_id="list_offers" if IS_FIRST_RELEASE else "list_coupons",
+    name="offers",
 )
-def offers() -> list[str]:
+def list_offers() -> list[str]:
     return ["spring"]
 
 
-@app.get("/catalog", deprecated=True)
-def catalog() -> None:
+@app.get("/catalog", deprecated=True, name="catalog")
+def get_catalog() -> None:
     raise HTTPException(410)
 
 
-@private_router.get("/orders")
-def orders() -> list[Order]:
+@private_router.get("/orders", name="orders")
+def list_orders() -> list[Order]:
     return [build_order(1), build_order(2)]
 
 
-@private_router.get("/orders/{number}", operation_id="get_order")
-def one_order(number: Annotated[int, Path(examples=[7])]) -> Order:
+@private_router.get("/orders/{number}", operation_id="get_order", name="one_order")
+def get_order(number: Annotated[int, Path(examples=[7])]) -> Order:
     return build_order(number)
 
 
-@private_router.get("/customers/{key}")
-def customer(key: Annotated[UUID, Path(examples=[str(CUSTOMER_ID)])]) -> Customer:
+@private_router.get("/customers/{key}", name="customer")
+def get_customer(key: Annotated[UUID, Path(examples=[str(CUSTOMER_ID)])]) -> Customer:
     if key != CUSTOMER_ID:
         raise HTTPException(404)
     return Customer()
 
 
-@private_router.get("/invoices/{number}", operation_id="get_invoice")
-def invoice(number: Annotated[int, Path(examples=[999])]) -> Invoice:
+@private_router.get("/invoices/{number}", operation_id="get_invoice", name="invoice")
+def get_invoice(number: Annotated[int, Path(examples=[999])]) -> Invoice:
     """Returns HTTP 404 for the documented example, as many real APIs do."""
     raise HTTPException(404, f"there is no invoice {number}")
 
 
 @private_router.get("/logout")
 def logout() -> None:
-    logouts.append(datetime.now(UTC))
+    logout_times.append(datetime.now(UTC))
 
 
 app.include_router(private_router)
