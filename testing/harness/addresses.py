@@ -6,15 +6,15 @@ from contextlib import suppress
 
 from .clock import HarnessError
 
-# These are below the ephemeral range, so an outgoing connection can't take a server's port while
-# the server restarts.
+# These ports are below the ephemeral range, so an outgoing connection can't take a server's port
+# while the server restarts.
 PORT_RANGE = range(20_000, 30_000)
-PORT_ATTEMPTS = 100
+MAX_PORT_ATTEMPTS = 100
 
 
 def free_address(host: str) -> str:
     """Returns a `host:port` address that is free for both TCP and UDP."""
-    for _ in range(PORT_ATTEMPTS):
+    for _ in range(MAX_PORT_ATTEMPTS):
         port = secrets.choice(PORT_RANGE)
         with (
             suppress(OSError),

@@ -1,4 +1,4 @@
-"""Stateful alert receivers: a real Alertmanager, and per-team mocks of PagerDuty and Opsgenie.
+"""Records the alerts sent to a real Alertmanager, and to mocks of PagerDuty and Opsgenie.
 
 The mocks follow the services' documentation, and treat every open alert as acknowledged: triggering
 it again neither notifies anyone nor changes its severity. Notes are discarded.
@@ -22,14 +22,15 @@ from .limits import START_TIMEOUT
 
 TEAMS = ("red", "blue")
 SERVICES = ("pagerduty", "opsgenie", "alertmanager")
-ALERTMANAGER_POLL_INTERVAL = 0.5
+ALERTMANAGER_POLL_SECONDS = 0.5
 
 
 @dataclass
 class Alert:
     service: str
     team: str
-    # The deduplication key, alias or label. A re-alert opens a second alert for the same incident.
+    # PagerDuty's deduplication key, Opsgenie's alias, or Alertmanager's `incident` label. An
+    # incident that alerts again gets a second key.
     key: str
     is_critical: bool
     opened_at: float
@@ -49,7 +50,7 @@ class AlertReceivers:
     def __init__(self, installation: Installation) -> None:
         """Starts the receivers, and creates a non-default channel for each."""
         self.alerts: list[Alert] = []
-        self.address = installation.servers.listen(installation.host, self.handle)
+        self.address = installation.servers.listen(installation.host, self.handle_alert_request)
         self.alertmanager = Api(free_address(installation.host))
         directory = installation.directory
         config_file = directory / "alertmanager.yml"
@@ -86,7 +87,7 @@ class AlertReceivers:
             if (alert.service, alert.team, alert.key) == key:
                 alert.closed_at = time.time()
 
-    async def handle(self, headers: Mapping[str, str], body: bytes) -> int:
+    async def handle_alert_request(self, headers: Mapping[str, str], body: bytes) -> int:
         team, *path = headers[PATH_HEADER].split("?")[0].strip("/").split("/")
         event = json.loads(body)
         match path, event.get("event_action"):
@@ -108,7 +109,7 @@ class AlertReceivers:
         return 202
 
     def watch_alertmanager(self) -> None:
-        while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL_INTERVAL):
+        while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL_SECONDS):
             with suppress(OSError, HTTPException, HarnessError):
                 label_sets = [
                     alert["labels"] for alert in self.alertmanager.call("GET", "/api/v2/alerts")

@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 from .clock import HarnessError, format_timestamp
 from .limits import REQUEST_TIMEOUT
-from .responses import History, Incident, ReportedMonitor, StatusPage
+from .responses import History, Incident, StatusPage, UptimeReportRow
 from .spans import Span
 
 OWNER_CREDENTIALS = {"email": "owner@example.com", "password": "correct horse 9 battery"}
@@ -90,7 +90,7 @@ class Api:
         )
         return History.parse(self.call("GET", f"history?{query}")["items"][0]["time"], span)
 
-    def report(self, names: list[str], span: Span) -> dict[str, ReportedMonitor]:
+    def report(self, names: list[str], span: Span) -> dict[str, UptimeReportRow]:
         """Requests an uptime report, and returns its rows by monitor ID."""
         query = urlencode(
             {
@@ -100,7 +100,7 @@ class Api:
             }
         )
         report = self.call("GET", f"reports?{query}")
-        return {row["id"]: ReportedMonitor.parse(row, report, span) for row in report["monitors"]}
+        return {row["id"]: UptimeReportRow.parse(row, report, span) for row in report["monitors"]}
 
     def incidents(self, span: Span) -> list[Incident]:
         items = self.items(

@@ -35,7 +35,7 @@ class Collector:
         self.bodies: list[bytes] = []
         address = free_address(installation.host)
         self.url = f"http://{address}"
-        receiver_address = installation.servers.listen(installation.host, self.receive)
+        receiver_address = installation.servers.listen(installation.host, self.record_spans)
         options = {
             "otlp-http-endpoint": address,
             "otlp-grpc-endpoint": f"{installation.host}:0",
@@ -57,7 +57,7 @@ class Collector:
         )
         wait_for("rotel", lambda: is_listening(address), START_TIMEOUT)
 
-    async def receive(self, _headers: Mapping[str, str], body: bytes) -> int:
+    async def record_spans(self, _headers: Mapping[str, str], body: bytes) -> int:
         body = gzip.decompress(body)
         self.bodies.append(body)
         for group in ExportTraceServiceRequest.FromString(body).resource_spans:
@@ -79,15 +79,15 @@ class Collector:
     def find(self, **fields: object) -> Span:
         """Waits for the first span with these fields."""
 
-        def matches() -> list[Span]:
+        def matching_spans() -> list[Span]:
             return [
                 span
                 for span in self.spans
                 if all(getattr(span, name) == fields[name] for name in fields)
             ]
 
-        wait_for(f"a span with {fields}", lambda: bool(matches()), START_TIMEOUT)
-        return matches()[0]
+        wait_for(f"a span with {fields}", lambda: bool(matching_spans()), START_TIMEOUT)
+        return matching_spans()[0]
 
     def ancestry(self, span: Span) -> list[Span]:
         """Returns the chain of spans from the root of the trace down to `span`."""

@@ -1,4 +1,4 @@
-"""Scratch databases, and queries through `psql`."""
+"""Creates temporary PostgreSQL databases, and runs queries with `psql`."""
 
 import secrets
 import subprocess

@@ -1,4 +1,4 @@
-"""Small HTTP servers for targets and receivers. They share one thread."""
+"""Runs small HTTP servers, such as monitored targets and webhook receivers, on one thread."""
 
 import asyncio
 import json
@@ -7,7 +7,7 @@ import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
-from .limits import REQUEST_TIMEOUT, STALL_THRESHOLD
+from .limits import REQUEST_TIMEOUT, SERVER_STALL_THRESHOLD_SECONDS
 from .responses import Notification
 from .spans import Span
 
@@ -15,7 +15,7 @@ from .spans import Span
 Handler = Callable[[Mapping[str, str], bytes], Awaitable[int]]
 # The pseudo-header in which a handler receives the request path.
 PATH_HEADER = ":path"
-STALL_CHECK_INTERVAL = 0.1
+STALL_CHECK_INTERVAL_SECONDS = 0.1
 
 
 class HttpServers:
@@ -37,9 +37,9 @@ class HttpServers:
 
     def detect_stall(self, previous: float) -> None:
         now = time.time()
-        if now - previous > STALL_THRESHOLD + STALL_CHECK_INTERVAL:
+        if now - previous > SERVER_STALL_THRESHOLD_SECONDS + STALL_CHECK_INTERVAL_SECONDS:
             self.stalls.append(Span(previous, now))
-        self.loop.call_later(STALL_CHECK_INTERVAL, self.detect_stall, now)
+        self.loop.call_later(STALL_CHECK_INTERVAL_SECONDS, self.detect_stall, now)
 
     def listen(self, host: str, handler: Handler, body: bytes = b"") -> str:
         """Starts a server, and returns its `host:port`. Every response contains `body`."""
@@ -70,7 +70,7 @@ class HttpServers:
         return f"{host}:{server_future.result(REQUEST_TIMEOUT).sockets[0].getsockname()[1]}"
 
 
-def notification_recorder(notifications: dict[str, Notification]) -> Handler:
+def create_notification_recorder(notifications: dict[str, Notification]) -> Handler:
     """Returns a webhook handler that records notifications by ID, ignoring redeliveries."""
 
     async def handle(headers: Mapping[str, str], body: bytes) -> int:

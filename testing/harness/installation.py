@@ -1,4 +1,4 @@
-"""An installation on loopback: control planes, agents, and a webhook that is the default channel.
+"""Runs control planes, agents and a webhook receiver (the default channel) on loopback addresses.
 
 with new_installation(programs) as installation:
     installation.connect_agent("east")
@@ -19,16 +19,16 @@ from .addresses import free_address, split_address
 from .api import Api
 from .clock import format_duration, wait_for
 from .database import scratch_database
-from .http_servers import Handler, HttpServers, notification_recorder
-from .limits import GROUP_WAIT, LIVENESS_GRACE, START_TIMEOUT
+from .http_servers import Handler, HttpServers, create_notification_recorder
+from .limits import GROUP_WAIT_SECONDS, LIVENESS_GRACE_SECONDS, START_TIMEOUT
 from .mailbox import Mailbox
 from .programs import Agent, Config, ControlPlane
 from .responses import Notification
 
-# Shorter than the defaults, so that notifications arrive within seconds.
+# These delays are shorter than the defaults, so that notifications arrive within seconds.
 SHORT_WAITS: Config = {
-    "correlator.group_wait": format_duration(GROUP_WAIT),
-    "liveness.grace": format_duration(LIVENESS_GRACE),
+    "correlator.group_wait": format_duration(GROUP_WAIT_SECONDS),
+    "liveness.grace": format_duration(LIVENESS_GRACE_SECONDS),
 }
 
 
@@ -58,7 +58,7 @@ class Installation:
         self.target_hosts = cycle(f"{self.network}.{number}.1" for number in range(1, 256))
         self.notifications: dict[str, Notification] = {}
         self.webhook = self.servers.listen(
-            self.host, receive or notification_recorder(self.notifications)
+            self.host, receive or create_notification_recorder(self.notifications)
         )
         # The agents that `require_alive` checks, usually keyed by region.
         self.agents: dict[str, Agent] = {}

@@ -1,11 +1,12 @@
 """Default regions and timeouts. Times are in seconds."""
 
 REGIONS = ("east", "north", "west")
-LIVENESS_GRACE = 5.0
-GROUP_WAIT = 5.0
+# Tests use these values for the settings `liveness.grace` and `correlator.group_wait`.
+LIVENESS_GRACE_SECONDS = 5.0
+GROUP_WAIT_SECONDS = 5.0
 # If the target servers freeze for longer than this, checks are delayed, so timeline tests widen
 # their tolerance.
-STALL_THRESHOLD = 0.5
+SERVER_STALL_THRESHOLD_SECONDS = 0.5
 
 WAIT_TIMEOUT = 90.0
 REQUEST_TIMEOUT = 30.0

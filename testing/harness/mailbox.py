@@ -8,7 +8,7 @@ from email.message import EmailMessage
 from .http_servers import HttpServers
 from .limits import REQUEST_TIMEOUT
 
-END_OF_DATA = b"\r\n.\r\n"
+SMTP_END_OF_DATA = b"\r\n.\r\n"
 MAX_EMAIL_BYTES = 2**24
 
 
@@ -25,7 +25,7 @@ class Mailbox:
             while line := await reader.readline():
                 if line.upper().startswith(b"DATA"):
                     writer.write(b"354 go on\r\n")
-                    data = (await reader.readuntil(END_OF_DATA)).replace(b"\r\n..", b"\r\n.")
+                    data = (await reader.readuntil(SMTP_END_OF_DATA)).replace(b"\r\n..", b"\r\n.")
                     message = message_from_bytes(data[:-3], policy=policy.default)
                     assert isinstance(message, EmailMessage)
                     self.emails.append(message)

@@ -1,4 +1,4 @@
-"""A PostgreSQL primary with a synchronous standby, on loopback. The two swap roles at each failover.
+"""Runs a PostgreSQL primary and a synchronous standby, which swap roles at each failover.
 
 The Rust scenarios run this module as a child process: see `main`.
 """
@@ -18,10 +18,10 @@ from .clock import HarnessError, wait_for
 from .database import query
 from .limits import START_TIMEOUT, STOP_TIMEOUT
 
-WITH_POSTGRES = Path(__file__).parents[2] / "scripts" / "with-postgres"
+WITH_POSTGRES_SCRIPT = Path(__file__).parents[2] / "scripts" / "with-postgres"
 # A promoted server also waits for a standby, so every commit is on two servers. fsync is
 # unnecessary, because the tests crash processes rather than the host.
-SETTINGS = (
+POSTGRES_SETTINGS = (
     "synchronous_standby_names=*",
     "wal_keep_size=256MB",
     "fsync=off",
@@ -36,7 +36,9 @@ def connection_url(*addresses: str) -> str:
 class PostgresPair:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self.bin_dir = Path(subprocess.check_output([WITH_POSTGRES, "--find"], text=True).strip())
+        self.bin_dir = Path(
+            subprocess.check_output([WITH_POSTGRES_SCRIPT, "--find"], text=True).strip()
+        )
         # PostgreSQL refuses to run as root.
         self.user = "postgres" if os.getuid() == 0 else None
         self.primary = free_address("127.0.0.1")
@@ -62,8 +64,9 @@ class PostgresPair:
             self.crash(address)
 
     def fail_over(self, standby: str | None = None) -> None:
-        """Promotes the standby, and starts a new standby at `standby` or at the old primary's
-        address.
+        """Crashes the primary, promotes the standby, and starts a new standby.
+
+        The new standby listens on `standby`, which defaults to the old primary's address.
         """
         self.crash(self.primary)
         self.primary, self.standby = self.standby, self.primary
@@ -112,7 +115,7 @@ class PostgresPair:
             *address_options,
             "-k",
             "",
-            *(f"--{setting}" for setting in SETTINGS),
+            *(f"--{setting}" for setting in POSTGRES_SETTINGS),
         )
         wait_for(
             "PostgreSQL",

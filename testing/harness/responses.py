@@ -8,10 +8,10 @@ from typing import Any
 from .clock import parse_timestamp
 from .spans import Span, State
 
-STATES: tuple[State, ...] = ("up", "degraded", "down", "unknown", "maintenance")
+HISTORY_STATES: tuple[State, ...] = ("up", "degraded", "down", "unknown", "maintenance")
 
 
-def outage_span(fields: Any) -> Span:
+def parse_outage_span(fields: Any) -> Span:
     """Returns the outage period of an incident or notification.
 
     Older releases don't send `recovered_at`.
@@ -28,7 +28,7 @@ class History:
 
     @staticmethod
     def parse(time: Any, span: Span) -> "History":
-        return History(span, {state: time[state] for state in STATES}, time["uptime"])
+        return History(span, {state: time[state] for state in HISTORY_STATES}, time["uptime"])
 
     def describe(self, origin: float) -> str:
         seconds = ", ".join(
@@ -53,11 +53,12 @@ class Incident:
         return Incident(
             id=item["id"],
             monitor=item["subject"]["id"],
-            # An unconfirmed outage is stored as `unknown`, and notified as `down`.
+            # If too few regions have data to confirm an outage, the incident's verdict is
+            # `unknown`, but its notifications say `down`.
             verdict="down"
             if (item["verdict"], item["scope"]) == ("unknown", "local")
             else item["verdict"],
-            span=outage_span(item),
+            span=parse_outage_span(item),
             is_resolved=item["state"] == "resolved",
             has_recovered_at=bool(item.get("recovered_at")),
             group=(item.get("group") or {}).get("id"),
@@ -96,7 +97,7 @@ class Notification:
             incident=data["incident_id"],
             monitor=data["subject"]["id"],
             verdict=data["verdict"],
-            span=outage_span(data),
+            span=parse_outage_span(data),
             opening_included=bool(data.get("opening_included")),
             group=group.get("id"),
             members=frozenset(
@@ -143,8 +144,8 @@ class StatusPage:
 
 
 @dataclass(frozen=True)
-class PageView:
-    """A monitor's status page component, and its history up to when the page was generated."""
+class StatusPageObservation:
+    """Pairs a monitor's status page component with its history up to the page's timestamp."""
 
     page: StatusPage
     part: PageComponent
@@ -152,7 +153,7 @@ class PageView:
 
 
 @dataclass(frozen=True)
-class ReportedMonitor:
+class UptimeReportRow:
     time: History
     is_deleted: bool
     outages: list[Span]
@@ -160,7 +161,7 @@ class ReportedMonitor:
     bad_seconds: float | None
 
     @staticmethod
-    def parse(row: Any, report: Any, span: Span) -> "ReportedMonitor":
+    def parse(row: Any, report: Any, span: Span) -> "UptimeReportRow":
         outages = [
             Span(
                 parse_timestamp(outage["started_at"]),
@@ -177,7 +178,7 @@ class ReportedMonitor:
             ),
             None,
         )
-        return ReportedMonitor(
+        return UptimeReportRow(
             History.parse(row["figures"]["time"], span),
             bool(row["deleted_at"]),
             outages,
@@ -193,7 +194,7 @@ class ReportedMonitor:
 class Observations:
     """Everything that HyperVerge reports about one monitor in one timeline round."""
 
-    # One entry per section of the round. Empty if the monitor was deleted.
+    # The history of each time range in `GroundTruth.sections`. Empty if the monitor was deleted.
     history: list[History]
     incidents: list[Incident]
     # Notifications for the monitor, and for any group that contains one of its incidents.
@@ -202,9 +203,9 @@ class Observations:
     open_groups: set[str]
     # Timeline entries by incident ID, for `down` incidents that sent no notification.
     timelines: Mapping[str, list[str]]
-    # `None` once the round's monitors have stopped running.
-    page: PageView | None
-    report: ReportedMonitor | None
+    # This is `None` after the test has deleted the round's status pages.
+    page: StatusPageObservation | None
+    report: UptimeReportRow | None
     # The current status of the monitor's SLO.
     objective: str | None
     # The monitor's row in the emailed report, or `None` until the email arrives.

@@ -56,7 +56,7 @@ class Bounds:
 
 
 class StateTrack:
-    """A state over time. It is `none` before the first change."""
+    """Records how a monitor's state changes over time. The initial state is `none`."""
 
     def __init__(self, changes: Iterable[tuple[float, State]]) -> None:
         self.times: list[float] = [-inf]

@@ -1,4 +1,4 @@
-"""Short runs of the scenarios and benchmarks that are also standalone commands."""
+"""Runs a short version of each standalone scenario and benchmark as a pytest test."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""Runs the agent's container image with Podman.
+"""Tests the agent's container image with Podman.
 
 The file has no `test_` prefix, because only scripts/campaigns/containers builds the image.
 """
@@ -13,7 +13,7 @@ from .case import FleetCase
 IMAGE = os.environ.get("AGENT_IMAGE", "localhost/hyperverge-agent:latest")
 
 
-def podman(*arguments: str) -> str:
+def run_podman(*arguments: str) -> str:
     result = subprocess.run(["podman", *arguments], capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
     return result.stdout + result.stderr
@@ -25,9 +25,9 @@ class AgentImage(FleetCase):
         monitor_id = self.create_monitor("shop")
         token = self.installation.create_enrolment_token("here")
         name = self.directory.name
-        self.addCleanup(podman, "rm", "--force", "--volumes", name)
+        self.addCleanup(run_podman, "rm", "--force", "--volumes", name)
         with self.installation.control_plane_stopped(kill=False):
-            podman(
+            run_podman(
                 "run",
                 "--detach",
                 f"--name={name}",
@@ -42,14 +42,16 @@ class AgentImage(FleetCase):
                 *options,
                 IMAGE,
             )
-            wait_for("a retry", lambda: "will retry" in podman("logs", name))
-            podman("healthcheck", "run", name)
+            wait_for("a retry", lambda: "will retry" in run_podman("logs", name))
+            run_podman("healthcheck", "run", name)
         self.wait_for_new_result(monitor_id, 30, "the first result")
 
-        podman("restart", name)
+        run_podman("restart", name)
         self.wait_for_new_result(monitor_id, 30, "a result after a restart")
         self.assertEqual(len(self.api.items("agents")), 1)
-        self.assertNotIn(token[-60:-20], podman("logs", name) + self.control_plane.log.read_text())
+        self.assertNotIn(
+            token[-60:-20], run_podman("logs", name) + self.control_plane.log.read_text()
+        )
 
     def test_one_command_delivers_results(self) -> None:
         self.run_until_result()

@@ -25,10 +25,13 @@ TIMEOUT = WAIT_TIMEOUT
 LOG_TAIL_LINES = 25
 
 
-def wait_with_goal(description: str, condition: Callable[[], bool], goal_seconds: float) -> None:
+def wait_with_time_goal(
+    description: str, condition: Callable[[], bool], goal_seconds: float
+) -> None:
     """Waits for a condition, and prints how long it took.
 
-    Only campaigns enforce the goal, because CI runs on a busy machine.
+    Exceeding `goal_seconds` only fails the test under `make campaign`, because CI runs on a busy
+    machine.
     """
     start = time.time()
     wait_for(description, condition, goal_seconds if IS_CAMPAIGN else TIMEOUT)
@@ -105,11 +108,11 @@ class FleetCase(unittest.TestCase):
         """Waits until the API returns a result for a check that ran after this call."""
         earlier_count = len(self.checks)
 
-        def has_arrived() -> bool:
+        def has_new_result() -> bool:
             new_slots = {slot for _, _, slot in self.checks[earlier_count:]}
             return any(str(result["slot"]) in new_slots for result in self.results(monitor))
 
-        wait_with_goal(description, has_arrived, goal_seconds)
+        wait_with_time_goal(description, has_new_result, goal_seconds)
 
     def assert_each_check_is_stored_once(self, monitor: str) -> None:
         checked_slots = {slot for _, _, slot in list(self.checks) if slot.isdigit()}

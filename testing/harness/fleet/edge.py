@@ -20,7 +20,7 @@ TYPE_A = 1
 
 @dataclass
 class ClientProfile:
-    """The DNS record, certificate and delays that one client receives. Delays are in seconds."""
+    """Sets the DNS record, certificate and delays (in seconds) that one client receives."""
 
     address: str
     certificate: ssl.SSLContext
@@ -46,7 +46,7 @@ class CertificateAuthority:
         return context
 
 
-def resolver_prefix(directory: Path, name_server: str) -> list[str]:
+def dns_override_prefix(directory: Path, name_server: str) -> list[str]:
     """Returns a prefix that makes a command use `name_server`, in its own mount namespace."""
     resolver_file = directory / "resolv.conf"
     resolver_file.write_text(f"nameserver {name_server}\n")

@@ -1,4 +1,7 @@
-"""A base class with fallback channels: a signed webhook, and mock Slack, ntfy and PagerDuty."""
+"""The base class for tests of fallback alerts, which agents send when the control plane is down.
+
+It provides a signed webhook receiver, and mocks of Slack, ntfy and PagerDuty.
+"""
 
 import json
 import time
@@ -16,10 +19,11 @@ from .case import IS_CAMPAIGN, TIMEOUT
 from .shell import ShellCase
 
 CHANNEL_KINDS = ("webhook", "slack", "ntfy", "pagerduty")
-CANARY_SECRET = "planted7f3a9c1e"
-# In seconds. An alert must arrive at most `DELIVERY_MARGIN` after `FALLBACK_DELAY` has elapsed.
-FALLBACK_DELAY = 30
-DELIVERY_MARGIN = 30
+CHANNEL_SECRET = "planted7f3a9c1e"
+# An agent sends a fallback alert after the control plane has been unreachable for this long.
+FALLBACK_DELAY_SECONDS = 30
+# The alert must then arrive within this time.
+DELIVERY_MARGIN_SECONDS = 30
 ALERT_TEXT = "[FALLBACK] remote has been unable to reach HyperVerge since"
 RECOVERY_TEXT = "[FALLBACK] remote can reach HyperVerge again"
 
@@ -41,12 +45,16 @@ class FallbackCase(ShellCase):
                 self.host, partial(self.record_request, kind), b'{"ok": true}'
             )
             config = {
-                "webhook": {"url": f"{url}/?token={CANARY_SECRET}"},
-                "slack": {"url": url, "token": CANARY_SECRET, "channel": "#ops"},
-                "ntfy": {"url": f"{url}/topic", "token": CANARY_SECRET},
-                "pagerduty": {"url": url, "routing_key": CANARY_SECRET},
+                "webhook": {"url": f"{url}/?token={CHANNEL_SECRET}"},
+                "slack": {"url": url, "token": CHANNEL_SECRET, "channel": "#ops"},
+                "ntfy": {"url": f"{url}/topic", "token": CHANNEL_SECRET},
+                "pagerduty": {"url": url, "routing_key": CHANNEL_SECRET},
             }[kind]
-            fallback = {"regions": ["remote"], "after": f"{FALLBACK_DELAY}s", "all_monitors": True}
+            fallback = {
+                "regions": ["remote"],
+                "after": f"{FALLBACK_DELAY_SECONDS}s",
+                "all_monitors": True,
+            }
             body = {
                 "name": kind,
                 "kind": kind,
@@ -86,15 +94,16 @@ class FallbackCase(ShellCase):
             request = self.received[kind][0]
             print(
                 f"{kind}: {len(request.body)} bytes, "
-                f"{request.at - down_at - FALLBACK_DELAY:.1f} s after the delay",
+                f"{request.at - down_at - FALLBACK_DELAY_SECONDS:.1f} s after the delay",
                 flush=True,
             )
             self.assertIn(ALERT_TEXT, request.body)
             self.assertIn(text, request.body)
-            self.assertIn(CANARY_SECRET, f"{request.headers}{request.body}")
-            self.assertGreater(request.at - down_at, FALLBACK_DELAY)
+            self.assertIn(CHANNEL_SECRET, f"{request.headers}{request.body}")
+            self.assertGreater(request.at - down_at, FALLBACK_DELAY_SECONDS)
             self.assertLess(
-                request.at - down_at, FALLBACK_DELAY + (DELIVERY_MARGIN if IS_CAMPAIGN else TIMEOUT)
+                request.at - down_at,
+                FALLBACK_DELAY_SECONDS + (DELIVERY_MARGIN_SECONDS if IS_CAMPAIGN else TIMEOUT),
             )
 
     def expect_recovery_message(self) -> None:
@@ -115,5 +124,5 @@ class FallbackCase(ShellCase):
             self.assertIn(RECOVERY_TEXT, self.received[kind][1].body)
 
     def expect_no_messages(self) -> None:
-        sleep(FALLBACK_DELAY + DELIVERY_MARGIN)
+        sleep(FALLBACK_DELAY_SECONDS + DELIVERY_MARGIN_SECONDS)
         self.assertEqual([request for kind in CHANNEL_KINDS for request in self.received[kind]], [])

@@ -1,4 +1,4 @@
-"""Generates random resources, with the syntax variations that users write in files."""
+"""Generates random resources for `hyperverge apply`, using the syntax variants that it accepts."""
 
 TRICKY_STRINGS = [
     "plain",
@@ -19,31 +19,31 @@ LABEL_VALUES = ["a", "1.10", "007", "true", "${X}", "*a", 3, False]
 UNUSED_ADDRESS = "127.0.0.1:9"
 
 
-def random_subset(rng, **fields):
+def pick_random_fields(rng, **fields):
     return {name: value for name, value in fields.items() if rng.random() < 0.5}
 
 
 def random_monitor(rng, name):
     url = f"http://{UNUSED_ADDRESS}/{rng.randrange(9)}"
     text = rng.choice(TRICKY_STRINGS)
-    step = {"name": "one", "path": "/"} | random_subset(rng, method="post", status=204)
+    step = {"name": "one", "path": "/"} | pick_random_fields(rng, method="post", status=204)
     choices = [
         {"url": url}
-        | random_subset(
+        | pick_random_fields(
             rng, http={"method": "post", "body": text, "redirects": "0"}, expect={"status": 204}
         ),
         {"target": url, "expect": {"body": text}}
-        | random_subset(rng, warn={"schema": {"const": text}}),
+        | pick_random_fields(rng, warn={"schema": {"const": text}}),
         {"type": "TCP", "target": UNUSED_ADDRESS}
-        | random_subset(rng, tcp={"steps": [{"expect": text}]}, invert="true"),
+        | pick_random_fields(rng, tcp={"steps": [{"expect": text}]}, invert="true"),
         {"type": "tls", "target": UNUSED_ADDRESS}
-        | random_subset(rng, warn={"certificate_days": "20%"}, tls={"min_version": 1.3}),
+        | pick_random_fields(rng, warn={"certificate_days": "20%"}, tls={"min_version": 1.3}),
         {"type": "flow", "target": f"http://{UNUSED_ADDRESS}", "flow": {"steps": [step]}},
     ]
-    policy = random_subset(
+    policy = pick_random_fields(
         rng, quorum=rng.choice(["ALL", 1]), failure_rate="off", fail_after=rng.choice([2, 3])
     )
-    common_fields = random_subset(
+    common_fields = pick_random_fields(
         rng,
         interval=rng.choice([60, "1h 30m"]),
         labels={"v": rng.choice(LABEL_VALUES)},
@@ -57,7 +57,7 @@ def random_monitor(rng, name):
     )
 
 
-def random_window(rng, name):
+def random_maintenance_window(rng, name):
     start, end = rng.choice(
         [("2024-01-07T02:00:00Z", "2024-01-07T04:00:00Z"), ("2099-01-04 02:00", "2099-01-04 04:00")]
     )
@@ -68,7 +68,7 @@ def random_window(rng, name):
         "starts_at": start,
         "ends_at": end,
     }
-    return fields | random_subset(rng, repeats={"on": "Sunday", "time_zone": "UTC"})
+    return fields | pick_random_fields(rng, repeats={"on": "Sunday", "time_zone": "UTC"})
 
 
 def random_channel(rng, name):
@@ -78,7 +78,7 @@ def random_channel(rng, name):
         "type": "Email",
         "config": {"to": "team@example.com"},
     }
-    return fields | random_subset(
+    return fields | pick_random_fields(
         rng, default=False, remind_every="1 h", templates={"title": "${x} is down"}
     )
 
@@ -86,17 +86,17 @@ def random_channel(rng, name):
 def random_resources(rng, prefix, monitors):
     """Returns resources of every kind, with `${` escaped so that no variable is expanded."""
     names = [f"{prefix}-{number}" for number in range(monitors)]
-    component = {"name": "Part"} | random_subset(rng, monitors=names[0], state="UP")
+    component = {"name": "Part"} | pick_random_fields(rng, monitors=names[0], state="UP")
     page = {"kind": "status-page", "name": prefix, "title": "${Shop}"}
     return escape_variables(
         [
             *(random_monitor(rng, name) for name in names),
-            *(random_window(rng, f".{prefix}{separator}work") for separator in "/-_ "),
+            *(random_maintenance_window(rng, f".{prefix}{separator}work") for separator in "/-_ "),
             random_channel(rng, prefix),
             {"kind": "route", "name": prefix, "channels": prefix}
-            | random_subset(rng, match={"labels": {"v": 3}, "severity": "Critical"}),
+            | pick_random_fields(rng, match={"labels": {"v": 3}, "severity": "Critical"}),
             page
-            | random_subset(
+            | pick_random_fields(
                 rng,
                 published=True,
                 groups=[{"name": "Group", "parts": [component]}],

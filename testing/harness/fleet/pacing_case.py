@@ -1,4 +1,4 @@
-"""An installation with default settings, whose monitors check nginx with a rate limit."""
+"""The base class for request rate tests, whose monitors check a rate-limited nginx."""
 
 import time
 from dataclasses import dataclass
@@ -73,7 +73,7 @@ class PacingCase(ShellCase):
         self.monitor_ids = [monitor["id"] for monitor in self.api.items("monitors")]
         self.assertEqual(len(self.monitor_ids), count)
 
-    def edit_all(self, **change: object) -> None:
+    def edit_all_monitors(self, **change: object) -> None:
         self.api.call("PATCH", "monitors", {"select": {"ids": self.monitor_ids}, "change": change})
 
     def verdicts(self) -> set[str]:
@@ -91,11 +91,11 @@ class PacingCase(ShellCase):
         """Waits until every region has checked every monitor after `since`, which defaults to now."""
         start = time.time() if since is None else since
 
-        def is_complete() -> bool:
+        def all_regions_have_checked() -> bool:
             checked_pairs = {(request.monitor, request.region) for request in self.requests(start)}
             return len(checked_pairs) >= len(self.monitor_ids) * len(self.installation.agents)
 
-        wait_for("a check of each monitor", is_complete)
+        wait_for("a check of each monitor", all_regions_have_checked)
 
     def peak_request_count(self, seconds: float, since: float = 0) -> int:
         """Returns the highest number of requests in any window of `seconds`."""

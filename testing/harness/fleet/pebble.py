@@ -1,6 +1,6 @@
-"""Pebble, the test CA of Let's Encrypt.
+"""Runs Pebble, the ACME certificate authority that Let's Encrypt provides for tests.
 
-It uses fixed ports, so it needs an empty network namespace.
+Pebble uses fixed ports, so it needs an empty network namespace.
 """
 
 import json
@@ -17,11 +17,11 @@ from .certificates import create_certificate
 ACME_ADDRESS = "127.0.0.1:14000"
 MANAGEMENT_ADDRESS = "127.0.0.1:15000"
 DNS_ADDRESS = "127.0.0.1:8053"
-DAY = 86_400
+SECONDS_PER_DAY = 86_400
 
 
 class Pebble:
-    """Resolves every domain to 127.0.0.1.
+    """Runs Pebble with a DNS server that resolves every domain to 127.0.0.1.
 
     A restart forgets all accounts, and changes the root certificate.
     """
@@ -51,7 +51,9 @@ class Pebble:
         )
         wait_for("the DNS server", lambda: is_listening(DNS_ADDRESS))
 
-    def start(self, lifetime: int = 90 * DAY, tls_port: int = 443, http_port: int = 80) -> None:
+    def start(
+        self, lifetime: int = 90 * SECONDS_PER_DAY, tls_port: int = 443, http_port: int = 80
+    ) -> None:
         """Starts Pebble, which connects to `tls_port` and `http_port` to validate challenges."""
         config = {
             "listenAddress": ACME_ADDRESS,

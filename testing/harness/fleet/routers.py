@@ -1,4 +1,4 @@
-"""Routers in network namespaces, between an agent and the namespace of the test.
+"""Simulates routers between an agent and the test's servers, using network namespaces.
 
 Mark the test with `namespace`, and listen on `HOST`:
 

@@ -1,4 +1,4 @@
-"""Websites that are slower for one client, each with its own host name and IP address.
+"""Simulates websites that are slower for one client. Each has its own host name and IP address.
 
 The servers use the standard ports, so run them only inside a network namespace.
 """
@@ -13,13 +13,13 @@ from functools import partial
 from .edge import DNS_HEADER_BYTES, DNS_PORT, build_dns_response, run_in_background
 from .routers import HOST, ip
 
-PORTS = {"http": 80, "https": 443}
-BODY = b"x" * 4_000
+PORT_BY_SCHEME = {"http": 80, "https": 443}
+RESPONSE_BODY = b"x" * 4_000
 
 
 @dataclass(frozen=True)
-class Conditions:
-    """What one client experiences. Times are in seconds."""
+class ClientConditions:
+    """Sets the delays (in seconds) and the number of redirects that a site gives one client."""
 
     round_trip: float = 0.01
     dns: float = 0
@@ -37,10 +37,10 @@ class Site:
     # The address in DNS, which differs from `address` if the site is behind a proxy.
     public_address: str
     # Keyed by the client's IP address. Other clients get the default conditions.
-    conditions: dict[str, Conditions]
+    conditions: dict[str, ClientConditions]
 
-    def conditions_for(self, client: str) -> Conditions:
-        return self.conditions.get(client, Conditions())
+    def conditions_for(self, client: str) -> ClientConditions:
+        return self.conditions.get(client, ClientConditions())
 
 
 class SiteServer:
@@ -56,12 +56,14 @@ class SiteServer:
 
         for site in sites:
             ip(f"address add {site.address}/32 dev lo")
-            listener = stack.enter_context(socket.create_server((site.address, PORTS[site.scheme])))
+            listener = stack.enter_context(
+                socket.create_server((site.address, PORT_BY_SCHEME[site.scheme]))
+            )
             run_in_background(partial(self.serve_site, site, listener))
 
     def round_trip(self, client: str, address: str) -> float:
         site = self.sites_by_address.get(address)
-        return (site.conditions_for(client) if site else Conditions()).round_trip
+        return (site.conditions_for(client) if site else ClientConditions()).round_trip
 
     def serve_dns(self) -> None:
         while True:
@@ -88,17 +90,17 @@ class SiteServer:
             connection = self.certificate.wrap_socket(connection, server_side=True)
         with connection:
             if request := connection.recv(65536):
-                respond(connection, request, conditions)
+                send_response(connection, request, conditions)
 
 
-def respond(connection: socket.socket, request: bytes, conditions: Conditions) -> None:
-    """The request's path is the number of redirects that the client has followed."""
-    followed = int(request.split()[1].removeprefix(b"/") or 0)
-    is_redirect = followed < conditions.redirects
-    status = f"302 Found\r\nLocation: /{followed + 1}" if is_redirect else "200 OK"
-    head = f"HTTP/1.1 {status}\r\nContent-Length: {len(BODY)}\r\nConnection: close\r\n\r\n"
+def send_response(connection: socket.socket, request: bytes, conditions: ClientConditions) -> None:
+    """Sends a delayed redirect or page. The request path counts the redirects followed so far."""
+    redirect_count = int(request.split()[1].removeprefix(b"/") or 0)
+    is_redirect = redirect_count < conditions.redirects
+    status = f"302 Found\r\nLocation: /{redirect_count + 1}" if is_redirect else "200 OK"
+    head = f"HTTP/1.1 {status}\r\nContent-Length: {len(RESPONSE_BODY)}\r\nConnection: close\r\n\r\n"
 
     time.sleep(conditions.wait)
-    connection.sendall(head.encode() + BODY[:1])
+    connection.sendall(head.encode() + RESPONSE_BODY[:1])
     time.sleep(conditions.transfer)
-    connection.sendall(BODY[1:])
+    connection.sendall(RESPONSE_BODY[1:])

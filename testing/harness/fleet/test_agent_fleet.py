@@ -14,7 +14,7 @@ from .case import TIMEOUT
 from .shell import ShellCase
 
 OLD_VERSION = "0.5.0"
-CANARY_GATE = "hyperverge agents versions --fail-if-worse"
+CANARY_CHECK_COMMAND = "hyperverge agents versions --fail-if-worse"
 
 
 class AgentFleet(ShellCase):
@@ -23,8 +23,8 @@ class AgentFleet(ShellCase):
         status = await super().handle_request(headers, body)
         return status if "/canary/" in headers["x-hyperverge-check"] else 200
 
-    def override(self, agent: Agent, column: str, value: str) -> None:
-        """Replaces what a connected agent reported about itself, until it reconnects."""
+    def override_agent_column(self, agent: Agent, column: str, value: str) -> None:
+        """Overwrites a column of the agent's database row. Reconnecting restores the real value."""
         path = self.directory / "control-plane.db"
         with closing(sqlite3.connect(path, timeout=TIMEOUT)) as database, database:
             database.execute(f"UPDATE agents SET {column} = ? WHERE id = ?", (value, agent.id))
@@ -33,30 +33,32 @@ class AgentFleet(ShellCase):
         agents = {}
         for host, region in (("probe-10", "eu"), ("probe-9", "eu"), ("probe-1", "us")):
             agents[host] = self.installation.connect_agent(region)
-            self.override(agents[host], "host_name", host)
-        self.override(agents["probe-10"], "version", OLD_VERSION)
+            self.override_agent_column(agents[host], "host_name", host)
+        self.override_agent_column(agents["probe-10"], "version", OLD_VERSION)
         return agents
 
-    def hosts(self, flags: str = "") -> list[str]:
+    def list_agent_hosts(self, flags: str = "") -> list[str]:
         rows = self.shell(f"hyperverge agents list {flags}").stdout.splitlines()[1:]
         return [row.split()[0] for row in rows]
 
-    def readiness_item(self, item_id: str) -> Any:
+    def get_readiness_item(self, item_id: str) -> Any:
         items = self.api.call("GET", "readiness")["items"]
         return next((item for item in items if item["id"] == item_id), None)
 
-    def canary_failures(self) -> Any:
+    def monitors_failing_only_on_canary(self) -> Any:
         return self.api.call("GET", "agents/versions")["items"][0]["fails_alone"]["monitors"]
 
     def test_agents_are_filtered_sorted_and_drained(self) -> None:
         self.start_with_cli()
         agents = self.start_fleet()
-        self.assertEqual(self.hosts(), ["probe-9", "probe-10", "probe-1"])
-        self.assertEqual(self.hosts("--sort version"), ["probe-10", "probe-1", "probe-9"])
-        self.assertEqual(self.hosts("--status Online --region us"), ["probe-1"])
+        self.assertEqual(self.list_agent_hosts(), ["probe-9", "probe-10", "probe-1"])
+        self.assertEqual(
+            self.list_agent_hosts("--sort version"), ["probe-10", "probe-1", "probe-9"]
+        )
+        self.assertEqual(self.list_agent_hosts("--status Online --region us"), ["probe-1"])
         for version in (OLD_VERSION, "0.5", "0.5.0-1"):
-            self.assertEqual(self.hosts(f"--version {version}"), ["probe-10"])
-        self.assertIn("probe-10", self.readiness_item("agent_versions")["summary"])
+            self.assertEqual(self.list_agent_hosts(f"--version {version}"), ["probe-10"])
+        self.assertIn("probe-10", self.get_readiness_item("agent_versions")["summary"])
 
         path = "agents?sort=-host&limit=2"
         cursor = self.api.call("GET", path)["next_cursor"]
@@ -68,12 +70,14 @@ class AgentFleet(ShellCase):
         self.shell("hyperverge agents resume --outdated")
         with self.assertRaisesRegex(HarnessError, "422"):
             self.api.call("POST", "agents/drain", {"ids": [agents["probe-1"].id, "unknown"]})
-        self.assertEqual(self.hosts("--status draining"), ["probe-9"])
+        self.assertEqual(self.list_agent_hosts("--status draining"), ["probe-9"])
 
         agents["probe-1"].shut_down()
-        wait_for("the offline agent", lambda: self.hosts("--status offline") == ["probe-1"])
+        wait_for(
+            "the offline agent", lambda: self.list_agent_hosts("--status offline") == ["probe-1"]
+        )
         self.assertRegex(self.shell("hyperverge agents list").stdout, "probe-1 +us +offline")
-        self.assertEqual(len(self.hosts("--status enrolled")), 3)
+        self.assertEqual(len(self.list_agent_hosts("--status enrolled")), 3)
 
         # The gauges are refreshed at startup, which saves waiting for the next refresh.
         agents["probe-10"].stop(kill=True)
@@ -81,19 +85,19 @@ class AgentFleet(ShellCase):
         self.control_plane.start_and_wait()
         wait_for("the metric", lambda: self.api.metric("hyperverge_agents_outdated") == 1)
         self.installation.revoke(agents["probe-10"])
-        self.assertTrue(self.readiness_item("agent_versions")["ready"])
+        self.assertTrue(self.get_readiness_item("agent_versions")["ready"])
 
     def test_console_drains_only_the_visible_selection(self) -> None:
         self.start_with_cli()
         browser = Browser(self, "agents.mjs")
         self.start_fleet()
         browser.expect({})
-        self.assertEqual(self.hosts("--status draining"), ["probe-9", "probe-10"])
+        self.assertEqual(self.list_agent_hosts("--status draining"), ["probe-9", "probe-10"])
 
     def test_canary_is_blamed_only_for_failures_since_its_upgrade(self) -> None:
         self.start_with_cli(("canary", "stable"))
         for agent in self.installation.agents.values():
-            self.override(agent, "version", OLD_VERSION)
+            self.override_agent_column(agent, "version", OLD_VERSION)
         self.failing.add("blocked")
         blocked_id = self.create_monitor("blocked", policy={"recover_after": 10})
         self.create_monitor("shop")
@@ -101,7 +105,7 @@ class AgentFleet(ShellCase):
             "results from both regions",
             lambda: len({result["region"] for result in self.results(blocked_id)}) == 2,
         )
-        self.shell(CANARY_GATE)
+        self.shell(CANARY_CHECK_COMMAND)
 
         canary = self.installation.agents["canary"]
         canary.shut_down()
@@ -111,15 +115,16 @@ class AgentFleet(ShellCase):
             "a healthy canary",
             lambda: not self.api.call("GET", "agents/versions")["canary_problems"],
         )
-        self.shell(CANARY_GATE)
+        self.shell(CANARY_CHECK_COMMAND)
 
         self.failing.add("shop")
-        wait_for("the regression", self.canary_failures)
-        report = json.loads(self.shell(f"{CANARY_GATE} --json", code=8).stdout)
+        wait_for("the regression", self.monitors_failing_only_on_canary)
+        report = json.loads(self.shell(f"{CANARY_CHECK_COMMAND} --json", code=8).stdout)
         self.assertEqual(report["items"][0]["fails_alone"]["monitors"], ["shop"])
         self.shell("hyperverge agents versions")
 
-        # A failure after a passed check is new, even though the region never recovered.
+        # Once a check has passed on the new version, the next failure counts as a regression, even
+        # though the region never recovered.
         self.failing.discard("blocked")
         wait_for(
             "a passed check",
@@ -129,11 +134,13 @@ class AgentFleet(ShellCase):
             ),
         )
         self.failing.add("blocked")
-        wait_for("the new failure", lambda: self.canary_failures() == ["blocked", "shop"])
+        wait_for(
+            "the new failure", lambda: self.monitors_failing_only_on_canary() == ["blocked", "shop"]
+        )
 
         canary.shut_down()
-        wait_for("the offline canary", lambda: self.hosts("--status offline"))
-        self.assertIn("is offline", self.shell(CANARY_GATE, code=8).stderr)
+        wait_for("the offline canary", lambda: self.list_agent_hosts("--status offline"))
+        self.assertIn("is offline", self.shell(CANARY_CHECK_COMMAND, code=8).stderr)
 
     def test_readiness_warns_before_ephemeral_agents_cannot_enrol(self) -> None:
         self.start_control_plane()
@@ -143,13 +150,13 @@ class AgentFleet(ShellCase):
             (3, "31d", "only 1 of 3 uses left"),
             (2, "31d", "no longer valid"),
         ):
-            self.assertIsNone(self.readiness_item("enrollment_tokens"))
+            self.assertIsNone(self.get_readiness_item("enrollment_tokens"))
             token = self.installation.create_enrolment_token(
                 "eu", ephemeral=True, uses=uses, expires_in=expires_in
             )
             agents = [self.installation.start_agent_with_token(token) for _ in range(2)]
 
-            item = self.readiness_item("enrollment_tokens")
+            item = self.get_readiness_item("enrollment_tokens")
             self.assertIn(expected, item["summary"])
             self.assertEqual(item["ready"], expected == "can enrol")
             for agent in agents:

@@ -201,7 +201,7 @@ class ApiFiles(ShellCase):
         )
         self.assertNotIn("DELETE", (self.directory / "m/a-d.yaml").read_text())
 
-    def active_files(self) -> dict[str, str]:
+    def read_enabled_monitor_files(self) -> dict[str, str]:
         files = {path.stem: path.read_text() for path in (self.directory / "m").glob("a-*.yaml")}
         return {name: text for name, text in files.items() if "enabled: false" not in text}
 
@@ -214,17 +214,17 @@ class ApiFiles(ShellCase):
         self.import_requests(
             [pay_request, search_request, delete_request], "--allow-write 'New #2'"
         )
-        approved_files = self.active_files()
+        approved_files = self.read_enabled_monitor_files()
         self.assertEqual(["rpc?search" in text for text in approved_files.values()], [True])
         for items in (
             [search_request, pay_request, delete_request],
             [pay_request, delete_request, search_request],
         ):
             self.assertNotIn("not written", self.import_requests(items))
-            self.assertEqual(self.active_files(), approved_files)
+            self.assertEqual(self.read_enabled_monitor_files(), approved_files)
 
         self.import_requests([self.postman_request("login", "POST")], "--allow-write login")
-        approved_files = self.active_files()
+        approved_files = self.read_enabled_monitor_files()
         header = [{"key": "x-http-method-override", "value": "DELETE"}]
         override_request = {
             "name": "b",
@@ -234,7 +234,7 @@ class ApiFiles(ShellCase):
             "would now send POST /pay",
             self.import_requests([pay_request | {"name": "login"}, override_request]),
         )
-        self.assertEqual(self.active_files(), approved_files)
+        self.assertEqual(self.read_enabled_monitor_files(), approved_files)
 
     def test_renamed_flow_keeps_its_history_and_cleanup(self) -> None:
         self.start_with_cli()
@@ -253,7 +253,7 @@ class ApiFiles(ShellCase):
             delete_request | {"name": "Tidy"},
         ]
         self.assertIn("renamed: a-get to a-read", self.import_requests(renamed_requests))
-        files = self.active_files()
+        files = self.read_enabled_monitor_files()
         self.assertEqual(
             {name for name, text in files.items() if "Tidy" in text}, {"a-orders", "a-read"}
         )
@@ -261,7 +261,7 @@ class ApiFiles(ShellCase):
         self.assertIn(
             "would no longer delete what it creates", self.import_requests(renamed_requests[:2])
         )
-        self.assertEqual(self.active_files(), files)
+        self.assertEqual(self.read_enabled_monitor_files(), files)
 
     def test_repeated_list_import_keeps_a_manual_pause(self) -> None:
         self.start_with_cli()
@@ -324,13 +324,13 @@ class ApiFiles(ShellCase):
             "value": "made-up-value",
         }
 
-        def run_gate(*resources: object, code: int = 8) -> str:
+        def run_test_command(*resources: object, code: int = 8) -> str:
             (self.directory / "a.json").write_text(json.dumps(resources))
             return self.shell("hyperverge test -f a.json", code).stdout
 
-        self.assertIn("`kind: Secret`", run_gate(monitor))
-        self.assertIn("the secret's `hosts`", run_gate(monitor, secret))
-        run_gate(monitor, secret | {"hosts": [self.target]}, code=0)
+        self.assertIn("`kind: Secret`", run_test_command(monitor))
+        self.assertIn("the secret's `hosts`", run_test_command(monitor, secret))
+        run_test_command(monitor, secret | {"hosts": [self.target]}, code=0)
         self.assertEqual(
             (self.checks, self.api.items("secrets")), ([("/", "Bearer made-up-value")], [])
         )
@@ -340,7 +340,7 @@ class ApiFiles(ShellCase):
         )
         self.assertIn(
             "the secret's `hosts`",
-            run_gate(monitor, secret | {"hosts": [self.target], "value": "__redacted__"}),
+            run_test_command(monitor, secret | {"hosts": [self.target], "value": "__redacted__"}),
         )
 
     def test_misspelt_keyword_gets_a_warning(self) -> None:

@@ -1,4 +1,4 @@
-"""Scheduled backups. The cases mount small disks, so they run in their own namespaces."""
+"""Tests scheduled backups. Each test mounts a small disk, so it runs in its own namespaces."""
 
 import os
 import shutil
@@ -28,17 +28,17 @@ class Backups(FleetCase):
         self.disk.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "none", self.disk], check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.disk], check=True)
-        self.schedule = {
+        self.schedule_settings = {
             **PASSPHRASE_SETTING,
             "backup.dir": str(self.disk),
             "backup.interval": "3s",
             "backup.keep": 2,
         }
 
-    def backups(self) -> list[Path]:
+    def list_backups(self) -> list[Path]:
         return sorted(self.disk.glob("*.backup"))
 
-    def reload(self) -> None:
+    def reload_config(self) -> None:
         os.kill(self.control_plane.pid, signal.SIGHUP)
 
     def fill_disk(self, free_bytes: int) -> Path:
@@ -47,30 +47,30 @@ class Backups(FleetCase):
         return filler_file
 
     def test_backup_under_load_restores_elsewhere(self) -> None:
-        self.start_control_plane(self.schedule)
+        self.start_control_plane(self.schedule_settings)
         self.installation.connect_agent("here")
         monitor_id = self.create_monitor(
             "shop", http={"headers": {"authorization": "Bearer stored-credential"}}
         )
         self.wait_for_new_result(monitor_id, 10, "a result")
 
-        earlier_backups = set(self.backups())
+        earlier_backups = set(self.list_backups())
         heartbeat_ids: list[str] = []
 
-        def write_until_replaced() -> bool:
+        def write_and_check_backups_replaced() -> bool:
             heartbeat_ids.append(
                 self.api.create(
                     "monitors",
                     {"name": f"job-{len(heartbeat_ids)}", "kind": "heartbeat", "target": "job"},
                 )
             )
-            current_backups = self.backups()
+            current_backups = self.list_backups()
             return len(current_backups) == 2 and earlier_backups.isdisjoint(current_backups)
 
-        wait_for("two newer backups", write_until_replaced)
+        wait_for("two newer backups", write_and_check_backups_replaced)
         # Check that SQLite still holds its locks. They are lost if the backup opens the database as
         # a plain file.
-        output = self.control_plane.run("restore", "--replace", self.manual_backup(), code=1)
+        output = self.control_plane.run("restore", "--replace", self.take_manual_backup(), code=1)
         self.assertIn("is using the database", output)
 
         self.control_plane.shut_down()
@@ -79,28 +79,28 @@ class Backups(FleetCase):
         other_installation = self.enterContext(
             closing(Installation(BIN_DIR, self.directory / "other", PASSPHRASE_SETTING))
         )
-        other_installation.control_plane.run("restore", self.backups()[-1])
+        other_installation.control_plane.run("restore", self.list_backups()[-1])
         other_installation.control_plane.start_and_wait()
         other_installation.api.log_in()
         restored_ids = {monitor["id"] for monitor in other_installation.api.items("monitors")}
         self.assertEqual(restored_ids, {monitor_id, *heartbeat_ids[: len(restored_ids) - 1]})
         self.assertTrue(other_installation.api.items(f"monitors/{monitor_id}/results"))
 
-    def manual_backup(self) -> Path:
+    def take_manual_backup(self) -> Path:
         self.control_plane.run("backup", self.directory / "manual")
         return self.directory / "manual"
 
     def test_full_disk_alerts_and_keeps_older_backups(self) -> None:
-        self.start_control_plane(self.schedule)
-        wait_for("two backups", lambda: len(self.backups()) == 2)
+        self.start_control_plane(self.schedule_settings)
+        wait_for("two backups", lambda: len(self.list_backups()) == 2)
         with self.installation.control_plane_stopped(kill=False):
-            for leftover in [*self.disk.glob("*.incomplete*"), *self.backups()[:-2]]:
+            for leftover in [*self.disk.glob("*.incomplete*"), *self.list_backups()[:-2]]:
                 leftover.unlink()
-            older_backups = {path: path.read_bytes() for path in self.backups()}
+            older_backups = {path: path.read_bytes() for path in self.list_backups()}
             filler_file = self.fill_disk(free_bytes=0)
 
         self.wait_for_notification("not enough disk space")
-        self.assertEqual({path: path.read_bytes() for path in self.backups()}, older_backups)
+        self.assertEqual({path: path.read_bytes() for path in self.list_backups()}, older_backups)
         self.assertGreater(self.api.metric("hyperverge_backup_failures_total"), 0)
 
         filler_file.unlink()
@@ -110,19 +110,19 @@ class Backups(FleetCase):
     def test_scheduled_backup_leaves_room_for_database_and_manual_backup_counts(self) -> None:
         self.start_control_plane({"database.url": f"sqlite://{self.disk}/control-plane.db"})
         self.fill_disk(free_bytes=19 * MIB)
-        self.control_plane.configure(self.schedule)
-        self.reload()
+        self.control_plane.configure(self.schedule_settings)
+        self.reload_config()
         self.wait_for_notification("must leave 20 MiB for the database")
-        self.assertEqual((self.backups(), self.api.metric(LAST_SUCCESS_METRIC)), ([], 0))
+        self.assertEqual((self.list_backups(), self.api.metric(LAST_SUCCESS_METRIC)), ([], 0))
 
-        self.manual_backup()
+        self.take_manual_backup()
         self.control_plane.settings = {
             key: value
             for key, value in self.control_plane.settings.items()
-            if key not in self.schedule
+            if key not in self.schedule_settings
         }
         self.control_plane.configure({})
-        self.reload()
+        self.reload_config()
         self.wait_for_notification("no longer configured")
         self.assertGreater(self.api.metric(LAST_SUCCESS_METRIC), 0)
 
@@ -130,21 +130,24 @@ class Backups(FleetCase):
         self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
         wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
         self.control_plane.configure({"backup.dir": str(self.control_plane.config)})
-        self.reload()
+        self.reload_config()
         self.wait_for_notification("check that backup.dir is a directory")
 
-        before_failure = self.backups()[-1].read_bytes()
+        backup_before_failure = self.list_backups()[-1].read_bytes()
         self.control_plane.configure({"backup.dir": str(self.disk)})
-        self.reload()
+        self.reload_config()
         self.wait_for_notification("succeeded")
         self.assertTrue(
-            self.backups()[-1].read_bytes() != before_failure, "resolved without a new backup"
+            self.list_backups()[-1].read_bytes() != backup_before_failure,
+            "resolved without a new backup",
         )
 
     def test_key_rotation_triggers_a_backup(self) -> None:
         self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
         wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
-        before_rotation = shutil.copy(self.backups()[-1], self.directory / "before-rotation")
+        backup_before_rotation = shutil.copy(
+            self.list_backups()[-1], self.directory / "before-rotation"
+        )
         self.control_plane.run("keys", "rotate", "link")
 
         def is_backed_up() -> bool:
@@ -155,17 +158,20 @@ class Backups(FleetCase):
 
         wait_for("a backup with the new key", is_backed_up)
 
-        before_retirement = self.backups()[-1].read_bytes()
+        backup_before_retirement = self.list_backups()[-1].read_bytes()
         self.control_plane.run("keys", "retire", "link")
-        # A reload only shortens the wait. It takes no backup unless one is due.
-        self.reload()
+        # Reloading makes the control plane check immediately whether a backup is due. It doesn't
+        # force a backup.
+        self.reload_config()
         wait_for("a backup without the old key", is_backed_up)
-        self.assertTrue(self.backups()[-1].read_bytes() != before_retirement, "no new backup")
+        self.assertTrue(
+            self.list_backups()[-1].read_bytes() != backup_before_retirement, "no new backup"
+        )
 
         self.control_plane.shut_down()
-        output = self.control_plane.run("restore", "--replace", self.backups()[-1])
+        output = self.control_plane.run("restore", "--replace", self.list_backups()[-1])
         self.assertNotIn("re-enrol", output)
-        output = self.control_plane.run("restore", "--replace", before_rotation)
+        output = self.control_plane.run("restore", "--replace", backup_before_rotation)
         self.assertIn("re-enrol every agent", output)
 
     def test_backup_and_restore_work_on_network_shares(self) -> None:

@@ -1,4 +1,4 @@
-"""Tests that a control plane with 1 GiB of memory survives small requests that expand hugely."""
+"""Tests that small requests that expand into huge data can't exhaust a 1 GiB memory limit."""
 
 import base64
 import json
@@ -8,15 +8,15 @@ from pathlib import Path
 from .case import FleetCase
 
 # This URL is never requested, because no agent runs.
-TARGET = "http://127.0.0.1:1"
+UNUSED_TARGET_URL = "http://127.0.0.1:1"
 
 
 def gatus_config(*conditions):
-    return {"endpoints": [{"name": "a", "url": TARGET, "conditions": conditions}]}
+    return {"endpoints": [{"name": "a", "url": UNUSED_TARGET_URL, "conditions": conditions}]}
 
 
 def prometheus_config(targets, rules):
-    static_configs = [{"targets": [f"{TARGET}/{n}" for n in range(targets)]}]
+    static_configs = [{"targets": [f"{UNUSED_TARGET_URL}/{n}" for n in range(targets)]}]
     return {
         "scrape_configs": [
             {
@@ -35,7 +35,7 @@ class ResourceLimits(FleetCase):
         self.start_control_plane()
         resource.prlimit(self.control_plane.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
 
-    def upload(self, kind, document):
+    def upload_import(self, kind, document):
         files = [
             {"name": "a.json", "content": base64.b64encode(json.dumps(document).encode()).decode()}
         ]
@@ -47,19 +47,19 @@ class ResourceLimits(FleetCase):
     def test_expanding_upload_only_kills_import_process(self):
         doubling_rule = {"source_labels": ["a", "job"], "target_label": "a", "replacement": "$1$1"}
         copy_rules = [{"source_labels": ["a"], "target_label": f"__copy_{n}"} for n in range(200)]
-        status, body = self.upload(
+        status, body = self.upload_import(
             "blackbox", prometheus_config(2_000, [doubling_rule] * 11 + copy_rules)
         )
         self.assertEqual(status, 422, body[:300])
         self.assertIn("too large to upload", body)
         tasks = Path(f"/proc/{self.control_plane.pid}/task").glob("*/children")
-        self.assertEqual(self.upload("gatus", gatus_config("[STATUS] == 200"))[0], 200)
+        self.assertEqual(self.upload_import("gatus", gatus_config("[STATUS] == 200"))[0], 200)
         self.assertEqual("".join(task.read_text() for task in tasks), "")
 
     def test_long_path_and_doubling_labels_are_left_out(self):
-        status, body = self.upload("gatus", gatus_config("[BODY]" + ".a" * 50_000 + " == 1"))
+        status, body = self.upload_import("gatus", gatus_config("[BODY]" + ".a" * 50_000 + " == 1"))
         self.assertEqual((status, len(json.loads(body)["left_out"]) > 0), (200, True))
-        status, body = self.upload(
+        status, body = self.upload_import(
             "blackbox",
             prometheus_config(
                 1, [{"action": "labelmap", "replacement": f"${{1}}_{n}"} for n in range(40)]
@@ -73,7 +73,12 @@ class ResourceLimits(FleetCase):
             {"name": f"s{n}", "method": "POST", "path": "/", "body": "{{secret.K}}" * 3_500}
             for n in range(20)
         ]
-        flow = {"name": "many", "kind": "flow", "target": TARGET, "flow": {"steps": steps}}
+        flow = {
+            "name": "many",
+            "kind": "flow",
+            "target": UNUSED_TARGET_URL,
+            "flow": {"steps": steps},
+        }
         status, body = self.api.raw_request("POST", "/api/v1/monitors", flow)
         self.assertEqual(status, 422)
         self.assertIn(b"too many secret references", body)

@@ -7,13 +7,18 @@ from harness.mailbox import Mailbox
 
 from .case import FleetCase
 
-MICROSOFT = "535 5.7.139 Authentication unsuccessful, "
-ADVICE_BY_REPLY = {
-    MICROSOFT + "SmtpClientAuthentication is disabled for the Tenant.": "enable SMTP AUTH",
-    MICROSOFT + "SmtpClientAuthentication is disabled for the Mailbox.": "enable SMTP AUTH",
-    MICROSOFT + "user is locked by your organization's security defaults policy.": "use OAuth",
-    MICROSOFT + "the request did not meet the criteria to be authenticated.": "sign-in policies",
-    MICROSOFT + "the user credentials were incorrect.": "check the username and password",
+MICROSOFT_REPLY_PREFIX = "535 5.7.139 Authentication unsuccessful, "
+ADVICE_BY_SMTP_REPLY = {
+    MICROSOFT_REPLY_PREFIX
+    + "SmtpClientAuthentication is disabled for the Tenant.": "enable SMTP AUTH",
+    MICROSOFT_REPLY_PREFIX
+    + "SmtpClientAuthentication is disabled for the Mailbox.": "enable SMTP AUTH",
+    MICROSOFT_REPLY_PREFIX
+    + "user is locked by your organization's security defaults policy.": "use OAuth",
+    MICROSOFT_REPLY_PREFIX
+    + "the request did not meet the criteria to be authenticated.": "sign-in policies",
+    MICROSOFT_REPLY_PREFIX
+    + "the user credentials were incorrect.": "check the username and password",
     "534 5.7.9 Application-specific password required.": "use an app password",
 }
 
@@ -67,6 +72,6 @@ class ChannelText(FleetCase):
         self.start_control_plane({"mail.smtp_url": mailbox.url.replace("//", "//user:password@")})
         channel = {"name": "mail", "kind": "email", "config": {"to": ["ops@example.com"]}}
         self.api.create("channels", channel)
-        for reply, advice in ADVICE_BY_REPLY.items():
+        for reply, advice in ADVICE_BY_SMTP_REPLY.items():
             mailbox.reply = reply
             self.assertIn(advice, str(self.api.call("POST", "channels/mail/test")))

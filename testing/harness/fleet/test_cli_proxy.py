@@ -1,4 +1,4 @@
-"""The CLI through tinyproxy, in an empty network namespace.
+"""Tests the CLI's HTTP proxy support against tinyproxy, in an empty network namespace.
 
 Each process has its own hosts file, which determines whether it can reach the control plane.
 """
@@ -35,10 +35,10 @@ class CliProxy(FleetCase):
         spawn_nginx(self.installation, "nginx", server)
         wait_for("nginx", lambda: is_listening(f"{self.host}:443"))
         self.proxy, self.proxy_log = start_tinyproxy(
-            self.installation, self.host, self.hosts_prefix(self.host)
+            self.installation, self.host, self.hosts_override_prefix(self.host)
         )
 
-    def hosts_prefix(self, address: str | None) -> list[str]:
+    def hosts_override_prefix(self, address: str | None) -> list[str]:
         """Returns a command prefix that resolves the domain to `address`, or not at all."""
         hosts = self.directory / f"hosts-{address}"
         hosts.write_text(f"{address} {DOMAIN}\n" if address else "")
@@ -61,7 +61,7 @@ class CliProxy(FleetCase):
             "HYPERVERGE_CA_FILE": str(self.directory / "site.pem"),
         }
         process = subprocess.run(
-            [*self.hosts_prefix(address), BIN_DIR / "hyperverge", *command.split()],
+            [*self.hosts_override_prefix(address), BIN_DIR / "hyperverge", *command.split()],
             env=environment | variables,
             capture_output=True,
             text=True,

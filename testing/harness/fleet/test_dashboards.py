@@ -21,10 +21,10 @@ BUILT_IN_VARIABLES = {"__rate_interval": "5m", "__range": "6h"}
 TEAM_FILTER = {"label": "label_team", "value": "payments"}
 
 
-def expressions(panel):
+def panel_queries(panel):
     yield from (target["expr"] for target in panel.get("targets", []))
     for child in panel.get("panels", []):
-        yield from expressions(child)
+        yield from panel_queries(child)
 
 
 def dashboard_queries(overrides):
@@ -39,7 +39,7 @@ def dashboard_queries(overrides):
         }
         for query in [
             *(variable["query"]["query"] for variable in variables),
-            *expressions(dashboard),
+            *panel_queries(dashboard),
         ]:
             yield Template(query).substitute(BUILT_IN_VARIABLES | defaults | overrides)
 

@@ -1,4 +1,4 @@
-"""Agents that enrol themselves with a token from their settings."""
+"""Tests agents that enrol automatically with a token from their configuration."""
 
 import os
 import shutil
@@ -14,7 +14,7 @@ from .case import FleetCase
 
 TOKEN_VARIABLE = "HYPERVERGE_ENROLLMENT__TOKEN"
 # Without capabilities, root is subject to file permissions like any other user.
-WITHOUT_CAPABILITIES = ("setpriv", "--bounding-set=-all", "--inh-caps=-all")
+DROP_CAPABILITIES_PREFIX = ("setpriv", "--bounding-set=-all", "--inh-caps=-all")
 OTHER_UID = 65532
 
 
@@ -105,7 +105,7 @@ class Enrolment(FleetCase):
                 self.assert_token_is_hidden(output)
 
     def test_key_stays_private_on_a_volume_of_another_owner(self) -> None:
-        agent = self.new_agent(*WITHOUT_CAPABILITIES)
+        agent = self.new_agent(*DROP_CAPABILITIES_PREFIX)
         agent.state_dir.mkdir()
         os.chown(agent.state_dir, OTHER_UID, os.getgid())
         agent.state_dir.chmod(0o2775)

@@ -1,4 +1,4 @@
-"""Fallback alerts from an agent in another network namespace."""
+"""Tests the fallback alerts that an agent sends when it can't reach the control plane."""
 
 import json
 import time
@@ -9,20 +9,20 @@ import pytest
 from harness.clock import format_timestamp, sleep, wait_for
 from harness.programs import Agent
 
-from .fallback_case import CANARY_SECRET, FallbackCase
+from .fallback_case import CHANNEL_SECRET, FallbackCase
 from .routers import HOST, RouterChain, add_host_addresses, ip
 
 
-def holds_credentials(agent: Agent) -> bool:
+def has_channel_secret_on_disk(agent: Agent) -> bool:
     try:
         return any(
-            CANARY_SECRET.encode() in path.read_bytes()
+            CHANNEL_SECRET.encode() in path.read_bytes()
             for path in agent.state_dir.rglob("*")
             if path.is_file()
         )
     except FileNotFoundError:
         # The agent replaced or deleted a file during the search.
-        return holds_credentials(agent)
+        return has_channel_secret_on_disk(agent)
 
 
 @pytest.mark.namespace
@@ -62,7 +62,7 @@ class Fallback(FallbackCase):
         self.agent.start()
         self.expect_recovery_message()
 
-        def timelines() -> str:
+        def incident_timelines_text() -> str:
             return str(
                 [
                     self.api.timeline(incident["id"])
@@ -71,7 +71,8 @@ class Fallback(FallbackCase):
             )
 
         wait_for(
-            "the timeline", lambda: "remote sent a fallback message to pagerduty" in timelines()
+            "the timeline",
+            lambda: "remote sent a fallback message to pagerduty" in incident_timelines_text(),
         )
         self.wait_for_notification("shop")
 
@@ -79,7 +80,8 @@ class Fallback(FallbackCase):
         other_agent = self.installation.connect_agent("other", {"egress.allow": []})
         self.wait_for_fallback_coverage(0)
         self.assertEqual(
-            [holds_credentials(self.agent), holds_credentials(other_agent)], [True, False]
+            [has_channel_secret_on_disk(self.agent), has_channel_secret_on_disk(other_agent)],
+            [True, False],
         )
         stdout = self.shell("hyperverge channels test pagerduty").stdout
         self.assertRegex(stdout, r"from remote \(.*\): received")
@@ -106,14 +108,18 @@ class Fallback(FallbackCase):
             for path in ("fallback", "channels", "audit-log", "agents")
         ]
         self.shell("hyperverge channels edit webhook --no-fallback")
-        wait_for("the credentials to be withdrawn", lambda: not holds_credentials(other_agent))
+        wait_for(
+            "the credentials to be withdrawn", lambda: not has_channel_secret_on_disk(other_agent)
+        )
 
         stderr = self.shell(f"hyperverge agents revoke {self.agent.id}").stderr
         self.assertIn("held this channel's credentials", stderr)
-        wait_for("the credentials to be deleted", lambda: not holds_credentials(self.agent))
-        self.assertNotIn(CANARY_SECRET, "".join(responses))
+        wait_for(
+            "the credentials to be deleted", lambda: not has_channel_secret_on_disk(self.agent)
+        )
+        self.assertNotIn(CHANNEL_SECRET, "".join(responses))
         for path in [*self.directory.glob("*.log"), *self.directory.glob("control-plane.db*")]:
-            self.assertFalse(CANARY_SECRET.encode() in path.read_bytes(), path)
+            self.assertFalse(CHANNEL_SECRET.encode() in path.read_bytes(), path)
 
     @pytest.mark.campaign
     def test_restarts_and_blocked_udp_send_nothing(self) -> None:
@@ -140,7 +146,7 @@ class Fallback(FallbackCase):
             )
         self.wait_for_fallback_coverage(len(monitors))
 
-        # Each monitor fails twice at the default interval.
+        # Wait for each monitor to fail twice at the default interval of 60 s.
         sleep(120)
         with self.installation.control_plane_stopped(kill=True):
             self.expect_alert(time.time(), "10000 of 10000 monitors are failing")

@@ -18,8 +18,8 @@ from .files import UNUSED_ADDRESS, random_resources
 
 SEED = int(os.environ.get("HYPERVERGE_TEST_SEED", "1"))
 MONITOR_COUNT = 1100 if IS_CAMPAIGN else 40
-ROUNDS = 200 if IS_CAMPAIGN else 20
-DAY = 86_400
+APPLY_ROUND_COUNT = 200 if IS_CAMPAIGN else 20
+SECONDS_PER_DAY = 86_400
 COLLECTIONS = ("monitors", "channels", "routes", "maintenance-windows", "status-pages")
 
 
@@ -74,7 +74,7 @@ class Files(FleetCase):
             ).stdout
         )
 
-    def revisions(self):
+    def revisions_by_id(self):
         return {
             item["id"]: item["revision"] for name in COLLECTIONS for item in self.api.items(name)
         }
@@ -83,8 +83,8 @@ class Files(FleetCase):
         self.start_control_plane()
         resources = random_resources(self.rng, "a", MONITOR_COUNT)
         future_period = {
-            "starts_at": format_timestamp(time.time() + DAY),
-            "ends_at": format_timestamp(time.time() + DAY + 3600),
+            "starts_at": format_timestamp(time.time() + SECONDS_PER_DAY),
+            "ends_at": format_timestamp(time.time() + SECONDS_PER_DAY + 3600),
         }
         window = {"kind": "MaintenanceWindow", "matchers": {"monitors": "*"}} | future_period
         resources += [
@@ -94,9 +94,9 @@ class Files(FleetCase):
         path = self.write("all.json", resources)
         self.assertTrue(self.apply(path)["applied"])
 
-        revisions_before = self.revisions()
+        revisions_before = self.revisions_by_id()
         no_changes = {"applied": True, "unchanged": len(resources), "items": []}
-        self.assertEqual((self.apply(path), self.revisions()), (no_changes, revisions_before))
+        self.assertEqual((self.apply(path), self.revisions_by_id()), (no_changes, revisions_before))
 
         self.control_plane.stop(kill=False)
         [faketime_library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
@@ -110,9 +110,9 @@ class Files(FleetCase):
         self.api.log_in()
         self.assertNotIn("name: once", self.run_cli("export").stdout, "the window is over")
 
-        revisions_before = self.revisions()
+        revisions_before = self.revisions_by_id()
         self.run_cli("diff", "-f", path, "--prune")
-        self.assertEqual((self.apply(path), self.revisions()), (no_changes, revisions_before))
+        self.assertEqual((self.apply(path), self.revisions_by_id()), (no_changes, revisions_before))
 
     def test_export_round_trips_through_empty_installation(self):
         self.start_control_plane()
@@ -133,7 +133,7 @@ class Files(FleetCase):
     def test_source_changes_only_its_own_resources(self):
         self.start_control_plane()
         source_by_name = {}
-        for _ in range(ROUNDS):
+        for _ in range(APPLY_ROUND_COUNT):
             source = self.rng.choice("abc")
             takes_over = self.rng.random() < 0.2
             names = self.rng.sample("klmnopqr", self.rng.randint(1, 3))
@@ -208,13 +208,13 @@ class Files(FleetCase):
         )
         self.write("b.json", manual_monitor)
 
-        revisions_before = self.revisions()
+        revisions_before = self.revisions_by_id()
         stderr = self.run_cli("diff", "-f", ".", "--strict", codes=[5]).stderr
         self.assertRegex(stderr, r"b.json:1: manual name.*--take-over")
 
         [rejected_item] = self.apply(".", "--strict", codes=[5])["items"]
         self.assertEqual(
-            (rejected_item["name"], rejected_item["action"], self.revisions()),
+            (rejected_item["name"], rejected_item["action"], self.revisions_by_id()),
             ("manual", "refused", revisions_before),
         )
 
@@ -254,17 +254,17 @@ class Files(FleetCase):
             )
             self.assertRegex(create_result.stderr, f"Warning: .*{create_result.stdout.split()[0]}")
 
-        def schedules() -> dict[str, object]:
+        def window_schedules_by_id() -> dict[str, object]:
             return {
                 item["id"]: (item["name"], item["matchers"], item["ends_at"])
                 for item in self.api.items("maintenance-windows")
             }
 
-        schedules_before = schedules()
+        schedules_before = window_schedules_by_id()
         self.run_cli("export", "--into", "exported")
         self.run_cli("validate", "-f", "exported")
         self.apply("exported")
-        self.assertEqual(schedules(), schedules_before)
+        self.assertEqual(window_schedules_by_id(), schedules_before)
         self.run_cli("diff", "-f", "exported", "--prune")
 
     def test_repositories_with_same_name_keep_separate_resources(self):
@@ -442,7 +442,7 @@ class Files(FleetCase):
             process = self.run_cli("import", "openapi", path, "--value", value, codes=[0, 1])
             self.assertIn(expected, process.stdout + process.stderr)
 
-    def write_secret_with_uses(self, **fields):
+    def write_secret_and_dependents(self, **fields):
         reference = "{{secret.KEY}}"
         monitor = {
             "kind": "Monitor",
@@ -463,8 +463,8 @@ class Files(FleetCase):
 
     def test_restricting_a_secret_warns_about_other_teams_that_use_it(self):
         self.start_control_plane()
-        self.apply(self.write_secret_with_uses(team="*", value="https://127.0.0.1:2/key"))
-        [change] = self.apply(self.write_secret_with_uses(team="search"))["items"]
+        self.apply(self.write_secret_and_dependents(team="*", value="https://127.0.0.1:2/key"))
+        [change] = self.apply(self.write_secret_and_dependents(team="search"))["items"]
         [warning] = change["warnings"]
         self.assertRegex(warning, "team support .* channel chat")
         stderr = self.run_cli("secrets", "edit", "KEY", "--team", "support").stderr
@@ -475,7 +475,7 @@ class Files(FleetCase):
         self.start_control_plane()
         self.use_role("viewer")
         for fields in ({"value": "https://127.0.0.1:2/key"}, {"source": "vault:shop#key"}):
-            path = self.write_secret_with_uses(**fields)
+            path = self.write_secret_and_dependents(**fields)
             diff = json.loads(self.run_cli("diff", "-f", path, "-o", "json", codes=[7]).stdout)
             self.assertEqual([item["action"] for item in diff["items"]], ["created"] * 3)
             self.run_cli("apply", "-f", path, "--yes", codes=[3])

@@ -13,14 +13,14 @@ from harness.database import scratch_database
 
 from .case import BIN_DIR, TIMEOUT, FleetCase
 
-HEADERS = {"content-type": "application/json", "x-forwarded-for": "192.0.2.1"}
+PROXIED_JSON_HEADERS = {"content-type": "application/json", "x-forwarded-for": "192.0.2.1"}
 
 
 class Hosting(FleetCase):
     def request(self, path, body=None):
         connection = HTTPConnection(self.installation.address)
         self.addCleanup(connection.close)
-        connection.request("POST" if body else "GET", path, body, HEADERS)
+        connection.request("POST" if body else "GET", path, body, PROXIED_JSON_HEADERS)
         return connection.getresponse()
 
     def test_console_api_and_agents_work_under_base_path(self):

@@ -1,4 +1,7 @@
-"""Automatic HTTPS on the default ports, against Pebble in an empty network namespace."""
+"""Tests automatic HTTPS against Pebble, a test certificate authority for the ACME protocol.
+
+The tests listen on ports 80 and 443, so each one runs in an empty network namespace.
+"""
 
 import json
 import os
@@ -47,7 +50,7 @@ class Https(FleetCase):
             socket.create_connection((self.host, port), TIMEOUT), server_hostname=domain
         )
 
-    def certificate(self, domain: str = DOMAIN) -> bytes | None:
+    def fetch_certificate(self, domain: str = DOMAIN) -> bytes | None:
         """Returns the served certificate, if it is valid for the domain."""
         try:
             with self.connect(domain) as connection:
@@ -56,7 +59,7 @@ class Https(FleetCase):
             return None
 
     def wait_for_certificate(self, domain: str = DOMAIN) -> None:
-        wait_for(f"a certificate for {domain}", lambda: bool(self.certificate(domain)))
+        wait_for(f"a certificate for {domain}", lambda: bool(self.fetch_certificate(domain)))
 
     def get(self, url: str) -> HTTPResponse:
         parts = urlsplit(url)
@@ -111,14 +114,14 @@ class Https(FleetCase):
             {"acme.domain": DOMAIN, "acme.directory_url": f"https://{address}/dir"}
         )
         self.wait_for_certificate()
-        revoked = self.certificate()
+        revoked = self.fetch_certificate()
         assert revoked
 
         with self.installation.control_plane_stopped(kill=False):
             window = {"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}
             info_file = self.directory / renewal_info_id(revoked)
             info_file.write_text(json.dumps({"suggestedWindow": window}))
-        wait_for("a replacement", lambda: self.certificate() not in (None, revoked))
+        wait_for("a replacement", lambda: self.fetch_certificate() not in (None, revoked))
 
     def test_enabling_https_keeps_clients_working_and_restart_reuses_certificate(self) -> None:
         self.ca.start(http_port=CLOSED_PORT)
@@ -148,10 +151,10 @@ class Https(FleetCase):
             self.assertEqual(self.get(url).getheader("location"), f"https://{DOMAIN}/ui/")
         self.assertEqual(self.get(f"https://{DOMAIN}/metrics").status, 404)
 
-        certificate = self.certificate()
+        certificate = self.fetch_certificate()
         with self.installation.control_plane_stopped(kill=True):
             pass
-        self.assertEqual(self.certificate(), certificate)
+        self.assertEqual(self.fetch_certificate(), certificate)
 
         self.add_page("storefront", PAGE_DOMAIN)
         self.wait_for_certificate(PAGE_DOMAIN)
@@ -167,7 +170,7 @@ class Https(FleetCase):
         certificates: set[bytes | None] = set()
 
         def is_renewed() -> bool:
-            certificates.add(self.certificate())
+            certificates.add(self.fetch_certificate())
             return len(certificates - {None}) > 1
 
         wait_for("a renewal", is_renewed)
@@ -177,7 +180,7 @@ class Https(FleetCase):
 
         self.ca.start()
         self.wait_for_notification("is valid until")
-        self.assertIsNotNone(self.certificate())
+        self.assertIsNotNone(self.fetch_certificate())
 
     def test_unreachable_ca_leaves_http_working_and_port_80_is_enough(self) -> None:
         self.start_control_plane()

@@ -56,13 +56,13 @@ TCP_MODULES = {
     "wrong-greeting": ("tcp", {"query_response": [{"expect": "^SSH-"}]}, ["{mail}"]),
     "handshake": ("tcp", {"tls": True} | SKIP_TLS_VERIFY, ["{secure}", "{mail}"]),
 }
-RECORD_RULES = [
+DNS_VALIDATION_RULES = [
     "fail_if_matches_regexp",
     "fail_if_all_match_regexp",
     "fail_if_not_matches_regexp",
     "fail_if_none_matches_regexp",
 ]
-RECORD_PATTERNS = ["^a.example.\t.*\tIN\tA\t192", r"\.2$", "198"]
+DNS_RECORD_PATTERNS = ["^a.example.\t.*\tIN\tA\t192", r"\.2$", "198"]
 
 
 class HttpHandler(BaseHTTPRequestHandler):
@@ -117,8 +117,8 @@ class DnsHandler(BaseRequestHandler):
 def blackbox_modules():
     """Returns (prober, options, targets) by module name."""
     modules = {name: ("http", *case) for name, case in HTTP_MODULES.items()} | TCP_MODULES
-    for rule in RECORD_RULES:
-        for number, pattern in enumerate(RECORD_PATTERNS):
+    for rule in DNS_VALIDATION_RULES:
+        for number, pattern in enumerate(DNS_RECORD_PATTERNS):
             options = {
                 "query_name": "a.example",
                 "query_type": "A",

@@ -12,7 +12,8 @@ from harness.clock import wait_for
 
 from .shell import ShellCase
 
-# This makes either script exit before it changes the host, and appears in the script's error.
+# This argument makes the install and upgrade scripts exit before they change the host. Their error
+# message repeats the argument, which proves that the script ran.
 INVALID_ARGUMENT = "--nothing"
 LINK_KEY = "07" * 32
 # Users have saved commands like this one, so never update it. The key ID belongs to LINK_KEY.
@@ -33,20 +34,20 @@ class SavedCommands(ShellCase):
         self.start_with_cli()
         self.environment["TMPDIR"] = str(self.directory)
 
-    def install_command(self) -> str:
+    def create_install_command(self) -> str:
         return self.shell("hyperverge regions enrol east --line").stdout.strip()
 
-    def error_from(self, command: str) -> str:
+    def run_with_invalid_argument(self, command: str) -> str:
         return self.shell(f"{command} {INVALID_ARGUMENT}", 1).stderr
 
     def assert_runs_script(self, command: str) -> None:
-        self.assertIn(INVALID_ARGUMENT, self.error_from(command))
+        self.assertIn(INVALID_ARGUMENT, self.run_with_invalid_argument(command))
 
-    def signed_script(self, command: str) -> bytes:
+    def fetch_signed_script(self, command: str) -> bytes:
         key_id, name = command.split()[-2:]
         return self.api.raw_request("GET", f"/install/signed/{key_id}/{name}")[1]
 
-    def through_proxy(self, command: str, path: str, modify: Callable[[bytes], bytes]) -> str:
+    def route_through_proxy(self, command: str, path: str, modify: Callable[[bytes], bytes]) -> str:
         """Points a command at a proxy that modifies the responses for `path`."""
         api = self.api
 
@@ -67,7 +68,7 @@ class SavedCommands(ShellCase):
         self.start_with_package()
         commands = [
             SAVED_COMMAND.format(url=f"http://{self.api.address}"),
-            self.install_command(),
+            self.create_install_command(),
             self.shell("hyperverge agents upgrade-command").stdout.strip(),
         ]
         for flags in ("--rollback", "--version 1.0.0"):
@@ -83,35 +84,40 @@ class SavedCommands(ShellCase):
         entry = f"{hashlib.sha256(b'second').hexdigest()}  {name}"
         for command in commands:
             self.assert_runs_script(command)
-            self.assertIn(entry.encode(), self.signed_script(command))
+            self.assertIn(entry.encode(), self.fetch_signed_script(command))
         self.assertEqual(list(self.directory.glob("tmp.*")), [])
 
     def test_install_command_works_until_its_link_key_is_retired(self):
         self.start_with_package()
-        old_command = self.install_command()
-        new_command = self.install_command_after_rotation(old_command)
+        old_command = self.create_install_command()
+        new_command = self.rotate_key_and_create_command(old_command)
         self.assert_runs_script(old_command)
 
         self.control_plane.run("keys", "retire", "link", "--force")
-        wait_for("the retirement", lambda: "Generate a new command" in self.error_from(old_command))
+        wait_for(
+            "the retirement",
+            lambda: "Generate a new command" in self.run_with_invalid_argument(old_command),
+        )
         self.assert_runs_script(new_command)
 
-    def install_command_after_rotation(self, old_command: str) -> str:
+    def rotate_key_and_create_command(self, old_command: str) -> str:
         self.control_plane.run("keys", "rotate", "link")
         old_key_id = old_command.split()[-2]
-        wait_for("the new key", lambda: old_key_id not in self.install_command())
-        return self.install_command()
+        wait_for("the new key", lambda: old_key_id not in self.create_install_command())
+        return self.create_install_command()
 
     def test_modified_scripts_are_rejected(self):
         self.start_with_package()
-        command = self.install_command()
-        self.assert_runs_script(self.through_proxy(command, "/", lambda body: body))
-        modified_bootstrap = self.through_proxy(command, "bootstrap", lambda body: body + b"\n")
-        self.assertIn("did NOT match", self.error_from(modified_bootstrap))
+        command = self.create_install_command()
+        self.assert_runs_script(self.route_through_proxy(command, "/", lambda body: body))
+        modified_bootstrap = self.route_through_proxy(
+            command, "bootstrap", lambda body: body + b"\n"
+        )
+        self.assertIn("did NOT match", self.run_with_invalid_argument(modified_bootstrap))
 
         checksum = hashlib.sha256(b"first").hexdigest().encode()
-        other_script = self.signed_script(command.replace(" agent.sh", " upgrade.sh"))
-        signed_by_other_key = self.signed_script(self.install_command_after_rotation(command))
+        other_script = self.fetch_signed_script(command.replace(" agent.sh", " upgrade.sh"))
+        signed_by_other_key = self.fetch_signed_script(self.rotate_key_and_create_command(command))
         modifications = {
             "an extra line": lambda body: body + b"true\n",
             "another package checksum": lambda body: body.replace(checksum, b"0" * len(checksum)),
@@ -121,6 +127,8 @@ class SavedCommands(ShellCase):
             "another key": lambda _body: signed_by_other_key,
         }
         for description, modify in modifications.items():
-            error = self.error_from(self.through_proxy(command, "/signed/", modify))
+            error = self.run_with_invalid_argument(
+                self.route_through_proxy(command, "/signed/", modify)
+            )
             self.assertIn("Invalid signature", error, description)
             self.assertNotIn(INVALID_ARGUMENT, error, description)

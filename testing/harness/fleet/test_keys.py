@@ -13,19 +13,19 @@ from harness.database import scratch_database
 from .case import TIMEOUT, FleetCase
 
 KEY_KINDS = ("link", "assignment", "session", "wrapping")
-HTTP_WITH_SECRET = {"headers": {"Authorization": "Bearer s3cret"}}
+HTTP_OPTIONS_WITH_SECRET = {"headers": {"Authorization": "Bearer s3cret"}}
 
 
 class Keys(FleetCase):
     def assert_new_monitor_is_checked(self, name):
-        monitor = self.create_monitor(name, http=HTTP_WITH_SECRET, regions=["here"])
+        monitor = self.create_monitor(name, http=HTTP_OPTIONS_WITH_SECRET, regions=["here"])
         wait_for(f"a result of {name}", lambda: self.results(monitor))
 
     @pytest.mark.slow
     def test_each_key_rotates_without_a_lost_result(self):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
-        shop_id = self.create_monitor("shop", http=HTTP_WITH_SECRET, regions=["here"])
+        shop_id = self.create_monitor("shop", http=HTTP_OPTIONS_WITH_SECRET, regions=["here"])
         early_token = self.installation.create_enrolment_token("early")
         stolen_keys = shutil.copytree(self.directory / "keys", self.directory / "stolen")
         for kind in KEY_KINDS:
@@ -193,7 +193,7 @@ class Keys(FleetCase):
         self.start_control_plane()
         agent = self.installation.connect_agent("here")
         shop_id = self.create_monitor("shop")
-        private_monitor_id = self.create_monitor("private", http=HTTP_WITH_SECRET)
+        private_monitor_id = self.create_monitor("private", http=HTTP_OPTIONS_WITH_SECRET)
         wait_for("results", lambda: self.results(shop_id) and self.results(private_monitor_id))
         output = self.control_plane.run("keys", "reset", "--yes", code=1)
         self.assertIn("stop the control plane", output)
@@ -230,7 +230,7 @@ class Keys(FleetCase):
             20,
         )
 
-        self.api.call("PATCH", f"monitors/{private_monitor_id}", {"http": HTTP_WITH_SECRET})
+        self.api.call("PATCH", f"monitors/{private_monitor_id}", {"http": HTTP_OPTIONS_WITH_SECRET})
         revision = self.api.call("GET", f"monitors/{private_monitor_id}")["revision"]
         wait_for(
             "a check of the new revision",

@@ -15,7 +15,7 @@ REGIONS = ("ap-south", "eu-west", "eu-north", "sa-east", "us-east", "us-west")[
 ]
 DNS_RECORD = "192.0.2.7"
 # Use a second host, because incidents on the same host would be grouped into one row.
-EDGE_HOST = "127.0.0.2"
+SECOND_HOST = "127.0.0.2"
 
 
 class Lists(FleetCase):
@@ -32,7 +32,7 @@ class Lists(FleetCase):
         self.start_control_plane({"mail.smtp_url": f"smtp://{free_address(self.host)}"})
         browser = Browser(self, "lists.mjs")
         ca = CertificateAuthority(self.directory)
-        edge_server = EdgeServer(self.enterContext(ExitStack()), EDGE_HOST, dns_port=0)
+        edge_server = EdgeServer(self.enterContext(ExitStack()), SECOND_HOST, dns_port=0)
         edge_server.clients[self.host] = ClientProfile(DNS_RECORD, ca.issue("soon", 5))
         for region in REGIONS:
             self.installation.connect_agent(region, {"tls.ca_file": str(ca.certificate_path)})
@@ -41,7 +41,7 @@ class Lists(FleetCase):
         self.create_monitor("partly", labels={"team": "shop"})
         tls_fields = {
             "kind": "tls",
-            "target": f"{EDGE_HOST}:{edge_server.port}",
+            "target": f"{SECOND_HOST}:{edge_server.port}",
             "tls": {"server_name": f"www.{DOMAIN}"},
         }
         self.create_monitor("expiring", **tls_fields, warn={"certificate_days": 14})
@@ -49,7 +49,7 @@ class Lists(FleetCase):
             "records",
             kind="dns",
             target=DOMAIN,
-            dns={"server": f"{EDGE_HOST}:{edge_server.dns_socket.getsockname()[1]}"},
+            dns={"server": f"{SECOND_HOST}:{edge_server.dns_socket.getsockname()[1]}"},
         )
         self.create_monitor("quiet", title="Shop (EU) <b>Home</b>")
         browser.expect(

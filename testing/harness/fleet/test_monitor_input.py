@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from .case import FleetCase
 
-PREVIEW_HEADERS = [
+LINK_PREVIEW_HEADERS = [
     "User-Agent: Slackbot-LinkExpanding 1.0 (+https://api.slack.com/robots)",
     "User-Agent: Mozilla/5.0 (compatible; Discordbot/2.0; +https://discordapp.com)",
     "User-Agent: Mozilla/5.0 (Windows NT 6.1; WOW64) SkypeUriPreview Preview/0.5",
@@ -16,7 +16,13 @@ PREVIEW_HEADERS = [
     "Sec-Purpose: prefetch;prerender",
     "X-Purpose: Preview",
 ]
-JOB_AGENTS = ["", "Go-http-client/1.1", "backup-bot", "whatsapp-export", "PowerShell/7.5-preview"]
+CRON_JOB_USER_AGENTS = [
+    "",
+    "Go-http-client/1.1",
+    "backup-bot",
+    "whatsapp-export",
+    "PowerShell/7.5-preview",
+]
 
 
 def curl(*arguments: str) -> str:
@@ -37,21 +43,21 @@ class MonitorInput(FleetCase):
         def count_pings() -> int:
             return len(self.api.call("GET", f"{path}/heartbeat")["reports"])
 
-        for header in PREVIEW_HEADERS:
+        for header in LINK_PREVIEW_HEADERS:
             self.assertIn("Ignored", curl("-H", header, url), header)
             curl("-I", "-H", header, f"{url}/fail")
         self.assertEqual(count_pings(), 0)
 
-        for user_agent in JOB_AGENTS:
+        for user_agent in CRON_JOB_USER_AGENTS:
             curl("-A", user_agent, url)
-        self.assertEqual(count_pings(), len(JOB_AGENTS))
+        self.assertEqual(count_pings(), len(CRON_JOB_USER_AGENTS))
 
         self.api.call("PATCH", path, {"heartbeat": {"methods": "post"}})
         for response in curl(url), curl("-I", f"{url}/start"):
             self.assertIn("HTTP/1.1 405", response)
             self.assertIn("allow: POST\n", response)
-        curl("-d", "", "-H", PREVIEW_HEADERS[0], url)
-        self.assertEqual(count_pings(), len(JOB_AGENTS) + 1)
+        curl("-d", "", "-H", LINK_PREVIEW_HEADERS[0], url)
+        self.assertEqual(count_pings(), len(CRON_JOB_USER_AGENTS) + 1)
 
     def test_proxy_authorization_reaches_the_portal_as_a_secret(self) -> None:
         token = base64.b64encode(b"monitor:portal-password").decode()

@@ -7,7 +7,7 @@ import pytest
 
 from harness.addresses import free_address
 
-from .case import FleetCase, wait_with_goal
+from .case import FleetCase, wait_with_time_goal
 from .proxies import start_nginx, start_tinyproxy
 from .routers import Namespace, require_empty_namespace
 
@@ -61,7 +61,7 @@ class Networks(FleetCase):
                 agent.start()
             return self.installation.get_agent(agent)["complete_through"]
 
-        wait_with_goal(f"{description}: enrolled and reporting", enrol_and_check_reporting, 10)
+        wait_with_time_goal(f"{description}: enrolled and reporting", enrol_and_check_reporting, 10)
         self.wait_for_new_result(monitor, 10, "the first result")
         return agent, monitor
 
@@ -75,7 +75,7 @@ class Networks(FleetCase):
         self.assertRegex(stdout, r"warn udp .*\nok +websocket .*\nok +standing")
 
         ip("rule delete ipproto udp blackhole")
-        wait_with_goal("back to QUIC", lambda: agent.status()["transport"] == "quic", 20)
+        wait_with_time_goal("back to QUIC", lambda: agent.status()["transport"] == "quic", 20)
         ip("rule add ipproto udp blackhole", self.agent_prefix)
         self.wait_for_new_result(monitor, 20, "UDP is blocked later: results flow")
         self.assert_each_check_is_stored_once(monitor)

@@ -11,7 +11,7 @@ import pytest
 from harness.clock import sleep, wait_for
 from harness.database import scratch_database
 
-from .case import BIN_DIR, TIMEOUT, wait_with_goal
+from .case import BIN_DIR, TIMEOUT, wait_with_time_goal
 from .pacing_case import REGIONS, PacingCase
 
 
@@ -57,8 +57,8 @@ class Pacing(PacingCase):
         self.api.call("PATCH", f"monitors/{monitor}", {"name": "renamed", "labels": {"tier": "1"}})
         self.assertEqual(region_states(), states_before)
 
-        # Use a new monitor as a barrier: any check triggered by the edit runs before this monitor's
-        # first check.
+        # Any check that the edit triggered would run before a newer monitor's first check, so wait
+        # for that first check.
         later_monitor = self.create_monitor("later", interval="24h")
         wait_for("the later monitor", lambda: len(self.results(later_monitor)) >= len(REGIONS))
         self.assertEqual((self.requests(edited_at), region_states()), ([], states_before))
@@ -87,8 +87,8 @@ class Pacing(PacingCase):
         self.assert_no_errors_or_alerts("import")
 
         def pause_and_resume():
-            self.edit_all(enabled=False)
-            self.edit_all(enabled=True)
+            self.edit_all_monitors(enabled=False)
+            self.edit_all_monitors(enabled=True)
 
         def restart_agents():
             for agent in self.installation.agents.values():
@@ -98,7 +98,7 @@ class Pacing(PacingCase):
                 agent.start()
 
         steps = {
-            "relabel": lambda: self.edit_all(labels={"tier": "1"}),
+            "relabel": lambda: self.edit_all_monitors(labels={"tier": "1"}),
             "pause and resume": pause_and_resume,
             "rotate the secret": lambda: self.api.call(
                 "PATCH", "secrets/key", {"value": "second-value"}
@@ -113,7 +113,7 @@ class Pacing(PacingCase):
             self.assert_no_errors_or_alerts(name)
 
         self.nginx.terminate()
-        wait_with_goal(
+        wait_with_time_goal(
             "the webhook and the email",
             lambda: self.notifications and self.installation.mailbox.emails,
             20,
@@ -158,14 +158,14 @@ class Pacing(PacingCase):
     def test_refused_connections_send_one_grouped_alert(self):
         self.start_monitors(40)
         self.nginx.terminate()
-        wait_with_goal("the alert", lambda: self.notifications, 20)
+        wait_with_time_goal("the alert", lambda: self.notifications, 20)
         self.assertEqual(self.notifications[0]["data"]["group"]["count"], 40)
 
     @pytest.mark.campaign
     def test_server_errors_are_confirmed_within_rate_limit(self):
         self.start_monitors(40)
         (self.directory / "broken").touch()
-        wait_with_goal("all monitors to be down", lambda: self.verdicts() == {"down"}, 30)
+        wait_with_time_goal("all monitors to be down", lambda: self.verdicts() == {"down"}, 30)
         sleep(150)
         self.assertIn(len(self.notifications), (1, 2))
 

@@ -1,4 +1,4 @@
-"""Status page domains behind Apache, and who may assign them."""
+"""Tests custom domains for status pages behind Apache, and the permissions to assign a domain."""
 
 from contextlib import closing
 from http.client import HTTPConnection

@@ -14,7 +14,7 @@ from harness.clock import wait_for
 from .case import BIN_DIR, FleetCase
 from .routers import HOST, HOST_V6, RouterChain, add_host_addresses
 
-DROP_CAPABILITIES = ("setpriv", "--bounding-set=-all", "--inh-caps=-all", "--no-new-privs")
+DROP_CAPABILITIES_PREFIX = ("setpriv", "--bounding-set=-all", "--inh-caps=-all", "--no-new-privs")
 ALLOW_TEST_NETWORKS = {"egress.allow": ["10.0.0.0/8", "fd08::/16"]}
 
 
@@ -37,7 +37,9 @@ class Paths(FleetCase):
 
     def add_region(self, name: str, settings: dict[str, Any]) -> RouterChain:
         chain = RouterChain(self.stack, len(self.installation.agents) + 1)
-        self.installation.connect_agent(name, settings, (*chain.agent.prefix, *DROP_CAPABILITIES))
+        self.installation.connect_agent(
+            name, settings, (*chain.agent.prefix, *DROP_CAPABILITIES_PREFIX)
+        )
         return chain
 
     def create_checked_monitor(self, name: str, **fields: Any) -> str:
@@ -91,18 +93,18 @@ class Paths(FleetCase):
         server.accept()[0].close()
         routers = [router.address_v6 for router in chain.routers]
 
-        def trace() -> tuple[str, list[str]]:
+        def run_traceroute() -> tuple[str, list[str]]:
             [path] = self.api.call("POST", f"monitors/{monitor}/trace")["items"]
             return path["end"], hop_labels(path)
 
-        self.assertEqual(trace(), ("connected", [*routers, HOST_V6]))
+        self.assertEqual(run_traceroute(), ("connected", [*routers, HOST_V6]))
         server.setblocking(False)
         self.assertRaises(BlockingIOError, server.accept)
 
         server.close()
-        self.assertEqual(trace(), ("refused", [*routers, HOST_V6]))
+        self.assertEqual(run_traceroute(), ("refused", [*routers, HOST_V6]))
         chain.routers[1].reject(port)
-        self.assertEqual(trace(), ("unreachable", routers[:2]))
+        self.assertEqual(run_traceroute(), ("unreachable", routers[:2]))
 
         environment = os.environ | {
             "HYPERVERGE_URL": f"http://{self.installation.address}",

@@ -25,13 +25,13 @@ TESTED_MONITOR_COUNT = 200 if IS_CAMPAIGN else 30
 MAX_TEST_RUN_SECONDS = 15
 
 
-def guide_code_block(language: str) -> str:
+def read_guide_code_block(language: str) -> str:
     """Returns the deployment guide's first code block in the given language."""
     return DEPLOYMENT_GUIDE.read_text().split(f"\n```{language}\n")[1].split("\n```")[0]
 
 
 class Deployment:
-    """A deployed service that records requests, and starts failing after `healthy_checks` checks."""
+    """Simulates a service that records requests, and fails after `healthy_checks` checks."""
 
     def __init__(self, healthy_checks: float = float("inf")) -> None:
         self.healthy_checks = healthy_checks
@@ -61,7 +61,7 @@ class Redirector(BaseHTTPRequestHandler):
 
 
 class Pipelines(ShellCase):
-    def junit_results(self) -> dict[str, list[str]]:
+    def read_junit_results(self) -> dict[str, list[str]]:
         cases = ElementTree.parse(self.directory / "gate.xml").iter("testcase")
         return {case.attrib["name"]: [child.tag for child in case] for case in cases}
 
@@ -73,7 +73,7 @@ class Pipelines(ShellCase):
         (directory / "nginx.conf").write_text(f"""
             daemon off; error_log stderr; pid {directory}/nginx.pid; events {{}}
             http {{ access_log off; {"".join(f"{kind}_temp_path {directory};" for kind in temp_path_kinds)}
-                {guide_code_block("nginx")}
+                {read_guide_code_block("nginx")}
                 server {{ listen {address}; location / {{ proxy_pass http://shop; }} }}
             }}""")
 
@@ -87,7 +87,7 @@ class Pipelines(ShellCase):
         return address
 
     def wait_for_all_traffic(self, deployment: Deployment, proxy_address: str) -> None:
-        def serves_all() -> bool:
+        def receives_all_traffic() -> bool:
             requests_before = deployment.user_requests
             for _ in range(20):
                 connection = HTTPConnection(proxy_address, timeout=TIMEOUT)
@@ -96,7 +96,7 @@ class Pipelines(ShellCase):
                 connection.close()
             return deployment.user_requests - requests_before == 20
 
-        wait_for("one version to get all traffic", serves_all)
+        wait_for("one version to get all traffic", receives_all_traffic)
 
     @pytest.mark.slow
     def test_documented_canary_rolls_back_broken_deployment(self) -> None:
@@ -112,17 +112,17 @@ class Pipelines(ShellCase):
             timeout="10s",
             labels={"service": "shop"},
         )
-        (self.directory / "canary.sh").write_text(guide_code_block("sh host"))
+        (self.directory / "canary.sh").write_text(read_guide_code_block("sh host"))
 
         process = self.shell(
             f"bash canary.sh {stable_deployment.address} {broken_deployment.address}", code=8
         )
         self.assertRegex(process.stdout, r"(?s)Round 1 passed.*500.*Round 2 failed")
-        self.assertEqual(self.junit_results(), {"shop": ["failure"]})
+        self.assertEqual(self.read_junit_results(), {"shop": ["failure"]})
         self.wait_for_all_traffic(stable_deployment, proxy_address)
 
         self.shell(f"bash canary.sh {stable_deployment.address} {healthy_deployment.address} 1s")
-        self.assertEqual(self.junit_results(), {"shop": []})
+        self.assertEqual(self.read_junit_results(), {"shop": []})
         self.wait_for_all_traffic(healthy_deployment, proxy_address)
 
     def test_large_gate_checks_each_monitor_once_and_stores_nothing(self) -> None:
@@ -237,7 +237,7 @@ class Pipelines(ShellCase):
             for name in ("production", "above", "later")
         } - {"login-above"}
         self.assertEqual(
-            self.junit_results(),
+            self.read_junit_results(),
             {
                 monitor["name"]: ["failure"] * (monitor["name"] in failing_names)
                 for monitor in monitors
@@ -256,13 +256,13 @@ class Pipelines(ShellCase):
         stdout = self.shell("hyperverge test -f shop.yaml --junit gate.xml", 8).stdout
         self.assertRegex(stdout, r"shop.yaml:\d: interval")
         self.assertEqual(
-            self.junit_results(), {"port": [], "job": ["skipped"], "wrong": ["failure"]}
+            self.read_junit_results(), {"port": [], "job": ["skipped"], "wrong": ["failure"]}
         )
 
         self.shell("hyperverge test -f shop.yaml --label tier=1")
         for empty_selection in ["-f shop.yaml job", "--label tier=1", "port"]:
             self.shell(f"hyperverge test {empty_selection} --junit gate.xml", 4)
-            self.assertEqual(self.junit_results()["hyperverge test"], ["error"])
+            self.assertEqual(self.read_junit_results()["hyperverge test"], ["error"])
         self.assertEqual(self.api.items("monitors"), [])
 
     def test_cli_output_and_exit_codes_work_in_scripts(self) -> None:

@@ -14,7 +14,7 @@ from harness.clock import wait_for
 from .case import TIMEOUT, FleetCase
 from .shell import ShellCase
 
-BLOCK_PAGE = b"<!DOCTYPE html>\n<html><head><title>Request blocked</title></head></html>"
+FIREWALL_BLOCK_PAGE = b"<!DOCTYPE html>\n<html><head><title>Request blocked</title></head></html>"
 
 
 def service_link_variables(*services: str) -> dict[str, str]:
@@ -33,8 +33,10 @@ def service_link_variables(*services: str) -> dict[str, str]:
 
 
 class Firewall(StreamRequestHandler):
-    """Forwards connections, but blocks requests that have no User-Agent, and any path under
-    /blocked/STATUS.
+    """Simulates a web application firewall in front of the control plane.
+
+    It blocks requests without HyperVerge's User-Agent. It also blocks paths under
+    `/blocked/<status>`, and responds to them with that HTTP status.
     """
 
     rbufsize = 0
@@ -51,7 +53,7 @@ class Firewall(StreamRequestHandler):
             status = 200 if b" /blocked/200" in head else 403
             self.wfile.write(
                 b"HTTP/1.1 %d -\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s"
-                % (status, len(BLOCK_PAGE), BLOCK_PAGE)
+                % (status, len(FIREWALL_BLOCK_PAGE), FIREWALL_BLOCK_PAGE)
             )
         elif head.startswith(b"CONNECT "):
             self.wfile.write(b"HTTP/1.1 200 OK\r\n\r\n")

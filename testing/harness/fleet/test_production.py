@@ -1,4 +1,4 @@
-"""Prepares an installation for production: SMTP settings, required 2FA and the readiness checklist."""
+"""Tests the steps that prepare for production: SMTP, required 2FA and the readiness checklist."""
 
 import json
 from urllib.parse import urlsplit

@@ -1,6 +1,6 @@
-"""Breaks each readiness item, and checks that it stops being ready until it is repaired.
+"""Tests that each item of the production readiness checklist detects faults and their repair.
 
-Certificates and ages are covered by unit tests, and the agent items by `test_agent_fleet.py`.
+Unit tests cover certificates and age limits, and `test_agent_fleet.py` covers the agent items.
 """
 
 import os
@@ -18,8 +18,8 @@ from harness.programs import Config
 
 from .case import FleetCase
 
-# A fault, which lasts for its `with` block, and the text that the item's summary must then contain.
-Case = tuple[AbstractContextManager[None], str]
+# Pairs a context manager that causes a fault with the text that the readiness item must then show.
+FaultCase = tuple[AbstractContextManager[None], str]
 
 PASSPHRASE = "a passphrase that is long enough"
 
@@ -28,38 +28,41 @@ class Readiness(FleetCase):
     def setUp(self) -> None:
         super().setUp()
         self.receiver_status = 200
-        self.url = f"http://{self.installation.servers.listen(self.host, self.receive)}/"
+        self.url = f"http://{self.installation.servers.listen(self.host, self.handle_webhook)}/"
         self.backup_dir = self.directory / "backups"
 
-    async def receive(self, _headers: Mapping[str, str], _body: bytes) -> int:
+    async def handle_webhook(self, _headers: Mapping[str, str], _body: bytes) -> int:
         return self.receiver_status
 
-    def item(self, item_id: str) -> Any:
+    def get_readiness_item(self, item_id: str) -> Any:
         items = self.api.call("GET", "readiness")["items"]
         return next(item for item in items if item["id"] == item_id)
 
     def expect_ready(self, item_id: str) -> None:
-        wait_for(f"{item_id} to be ready", lambda: self.item(item_id)["ready"])
+        wait_for(f"{item_id} to be ready", lambda: self.get_readiness_item(item_id)["ready"])
 
     def expect_problem(self, item_id: str, text: str) -> None:
         def is_reported() -> bool:
-            item = self.item(item_id)
+            item = self.get_readiness_item(item_id)
             return not item["ready"] and text in item["summary"]
 
         wait_for(f"{item_id} to report {text!r}", is_reported)
 
-    def check(
-        self, item_id: str, cases: Mapping[str, Case], repair: Callable[[], None] = lambda: None
+    def assert_faults_are_reported(
+        self,
+        item_id: str,
+        cases: Mapping[str, FaultCase],
+        repair: Callable[[], None] = lambda: None,
     ) -> None:
         for name, (fault, text) in cases.items():
             print(f"{item_id}: {name}")
-            if not self.item(item_id)["ready"]:
+            if not self.get_readiness_item(item_id)["ready"]:
                 repair()
             self.expect_ready(item_id)
             with fault:
                 self.expect_problem(item_id, text)
 
-    def reload(self, settings: Config | None = None) -> None:
+    def reload_config(self, settings: Config | None = None) -> None:
         self.control_plane.configure(settings or {})
         os.kill(self.control_plane.pid, signal.SIGHUP)
 
@@ -67,32 +70,32 @@ class Readiness(FleetCase):
         channel = {"name": name, "kind": "webhook", "default": False, "config": {"url": self.url}}
         self.api.create("channels", channel | fields)
 
-    def send_tests(self, *channels: str) -> None:
+    def send_test_notifications(self, *channels: str) -> None:
         for channel in channels:
             self.api.call("POST", f"channels/{channel}/test")
 
     @contextmanager
-    def after(self, action: Callable[..., object], *arguments: object) -> Iterator[None]:
+    def after_calling(self, action: Callable[..., object], *arguments: object) -> Iterator[None]:
         action(*arguments)
         yield
 
     @contextmanager
-    def created(self, collection: str, **fields: object) -> Iterator[None]:
+    def with_created_resource(self, collection: str, **fields: object) -> Iterator[None]:
         resource_id = self.api.create(collection, {"name": "extra", **fields})
         yield
         self.api.call("DELETE", f"{collection}/{resource_id}")
 
     @contextmanager
-    def edited(self, path: str, **fields: object) -> Iterator[None]:
+    def with_edited_resource(self, path: str, **fields: object) -> Iterator[None]:
         original = self.api.call("GET", path)
         self.api.call("PATCH", path, fields)
         yield
         self.api.call("PATCH", path, {key: original.get(key) for key in fields})
 
     @contextmanager
-    def rejected_test(self, channel: str) -> Iterator[None]:
+    def with_rejected_test_notification(self, channel: str) -> Iterator[None]:
         self.receiver_status = 403
-        self.send_tests(channel)
+        self.send_test_notifications(channel)
         yield
         self.receiver_status = 200
 
@@ -103,9 +106,11 @@ class Readiness(FleetCase):
         self.add_webhook("pager", config={"url": "{{secret.URL}}"}, **fields)
         path = "channels/pager"
         return {
-            "new named secret": self.after(call, "PATCH", "secrets/URL", {"value": f"{self.url}a"}),
-            "new URL": self.after(call, "PATCH", path, {"config": {"url": f"{self.url}b"}}),
-            "new signing secret": self.after(call, "POST", f"{path}/rotate-secret"),
+            "new named secret": self.after_calling(
+                call, "PATCH", "secrets/URL", {"value": f"{self.url}a"}
+            ),
+            "new URL": self.after_calling(call, "PATCH", path, {"config": {"url": f"{self.url}b"}}),
+            "new signing secret": self.after_calling(call, "POST", f"{path}/rotate-secret"),
         }
 
     def test_channel(self) -> None:
@@ -118,62 +123,92 @@ class Readiness(FleetCase):
         self.add_webhook("phone", kind="ntfy", config=ntfy)
         self.create_monitor("shop", notify=["pager", "mail", "phone", "paused"])
         self.create_monitor("blog")
-        # No alert reaches the untested channel through these.
+        # A paused monitor and a route that matches nothing send no alerts, so they may use the
+        # untested channel `spare`.
         self.create_monitor("retired", notify=["spare"], enabled=False)
         unused = {"name": "unused", "match": {"labels": {"app": "none"}}, "channels": ["spare"]}
         self.api.create("routes", unused)
 
-        def route(**fields: object) -> AbstractContextManager[None]:
-            return self.created("routes", **{"channels": ["spare"], **fields})
+        def with_route(**fields: object) -> AbstractContextManager[None]:
+            return self.with_created_resource("routes", **{"channels": ["spare"], **fields})
 
         night = [{"from": "03:00", "until": "03:01", "time_zone": "UTC"}]
         escalation = [{"after": "5m", "channels": ["spare"]}]
-        job = self.created("monitors", kind="heartbeat", target="job", notify=["spare"])
-        slo = self.created("objectives", monitors=["shop"], target=99.9, notify=["spare"])
-        second_default = self.edited("channels/spare", default=True)
-        new_token = self.edited("channels/phone", config=ntfy | {"token": "tk_second"})
-        cases: dict[str, Case] = {
+        job = self.with_created_resource(
+            "monitors", kind="heartbeat", target="job", notify=["spare"]
+        )
+        slo = self.with_created_resource(
+            "objectives", monitors=["shop"], target=99.9, notify=["spare"]
+        )
+        second_default = self.with_edited_resource("channels/spare", default=True)
+        new_token = self.with_edited_resource(
+            "channels/phone", config=ntfy | {"token": "tk_second"}
+        )
+        cases: dict[str, FaultCase] = {
             **{name: (change, "for: shop.") for name, change in changes.items()},
             "new token": (new_token, "phone is untested"),
-            "rejected test": (self.rejected_test("pager"), "for: shop."),
-            "no default": (self.edited("channels/hook", default=False), "itself, blog."),
-            "disabled default": (self.edited("channels/hook", enabled=False), "hook is disabled"),
+            "rejected test": (self.with_rejected_test_notification("pager"), "for: shop."),
+            "no default": (
+                self.with_edited_resource("channels/hook", default=False),
+                "itself, blog.",
+            ),
+            "disabled default": (
+                self.with_edited_resource("channels/hook", enabled=False),
+                "hook is disabled",
+            ),
             "untested second default": (second_default, "itself, blog."),
-            "untested channel": (self.edited("monitors/shop", notify=["spare"]), "for: shop."),
-            "disabled channel": (self.edited("monitors/shop", notify=["paused"]), "for: shop."),
-            "resumed monitor": (self.edited("monitors/retired", enabled=True), "for: retired."),
+            "untested channel": (
+                self.with_edited_resource("monitors/shop", notify=["spare"]),
+                "for: shop.",
+            ),
+            "disabled channel": (
+                self.with_edited_resource("monitors/shop", notify=["paused"]),
+                "for: shop.",
+            ),
+            "resumed monitor": (
+                self.with_edited_resource("monitors/retired", enabled=True),
+                "for: retired.",
+            ),
             "heartbeat": (job, "for: extra."),
             "SLO": (slo, "SLO extra"),
-            "route": (route(), "for: blog, shop."),
-            "route to a disabled channel": (route(channels=["paused"]), "paused is disabled"),
-            "night route": (route(hours=night), "blog"),
-            "warning route": (route(match={"severity": ["warning"]}), "blog"),
-            "agent route": (route(match={"subject": ["agent"]}), "for: route extra."),
-            "escalation": (route(channels=["hook"], escalate=escalation), "blog"),
-            "new sender": (self.after(self.reload, {"mail.from": "b@example.com"}), "Channel mail"),
-            "stricter egress": (self.after(self.reload, {"egress.allow": []}), "hook is untested"),
+            "route": (with_route(), "for: blog, shop."),
+            "route to a disabled channel": (with_route(channels=["paused"]), "paused is disabled"),
+            "night route": (with_route(hours=night), "blog"),
+            "warning route": (with_route(match={"severity": ["warning"]}), "blog"),
+            "agent route": (with_route(match={"subject": ["agent"]}), "for: route extra."),
+            "escalation": (with_route(channels=["hook"], escalate=escalation), "blog"),
+            "new sender": (
+                self.after_calling(self.reload_config, {"mail.from": "b@example.com"}),
+                "Channel mail",
+            ),
+            "stricter egress": (
+                self.after_calling(self.reload_config, {"egress.allow": []}),
+                "hook is untested",
+            ),
         }
-        self.check("channel", cases, lambda: self.send_tests("hook", "pager", "mail", "phone"))
+        self.assert_faults_are_reported(
+            "channel", cases, lambda: self.send_test_notifications("hook", "pager", "mail", "phone")
+        )
 
     def test_muted_monitors(self) -> None:
         self.start_control_plane()
         self.create_monitor("shop")
         self.create_monitor("blog")
 
-        def window(monitor: str, hours: int) -> AbstractContextManager[None]:
+        def with_maintenance_window(monitor: str, hours: int) -> AbstractContextManager[None]:
             now = datetime.now(UTC)
-            return self.created(
+            return self.with_created_resource(
                 "maintenance-windows",
                 matchers={"monitors": [monitor]},
                 starts_at=now.isoformat(),
                 ends_at=(now + timedelta(hours=hours)).isoformat(),
             )
 
-        with window("shop", 1):
+        with with_maintenance_window("shop", 1):
             self.assertNotIn("muted_monitors", str(self.api.call("GET", "readiness")))
-        with window("shop", 48):
+        with with_maintenance_window("shop", 48):
             self.expect_problem("muted_monitors", "for: shop.")
-        with window("*", 1):
+        with with_maintenance_window("*", 1):
             self.expect_problem("muted_monitors", "for: blog, shop.")
         for name in ("shop", "blog"):
             self.api.call("PATCH", f"monitors/{name}", {"enabled": False})
@@ -188,28 +223,41 @@ class Readiness(FleetCase):
         self.expect_problem("fallback", untested)
 
         path = "channels/pager"
-        cases: dict[str, Case] = {
+        cases: dict[str, FaultCase] = {
             **{name: (change, untested) for name, change in changes.items()},
-            "blocked by policy": (self.edited(path, fallback={"regions": ["strict"]}), untested),
-            "rejected test": (self.rejected_test("pager"), "No online agent"),
-            "disabled": (self.edited(path, enabled=False), "No online agent"),
-            "turned off": (self.edited(path, fallback=None), "Nobody is alerted"),
-            "offline": (self.after(self.installation.agents["eu"].shut_down), "No online agent"),
+            "blocked by policy": (
+                self.with_edited_resource(path, fallback={"regions": ["strict"]}),
+                untested,
+            ),
+            "rejected test": (self.with_rejected_test_notification("pager"), "No online agent"),
+            "disabled": (self.with_edited_resource(path, enabled=False), "No online agent"),
+            "turned off": (self.with_edited_resource(path, fallback=None), "Nobody is alerted"),
+            "offline": (
+                self.after_calling(self.installation.agents["eu"].shut_down),
+                "No online agent",
+            ),
         }
-        self.check("fallback", cases, lambda: self.send_tests("pager"))
+        self.assert_faults_are_reported(
+            "fallback", cases, lambda: self.send_test_notifications("pager")
+        )
 
     def test_watchdog(self) -> None:
         self.start_control_plane({"watchdog.url": self.url})
 
-        def moved_to(url: str) -> AbstractContextManager[None]:
-            return self.after(self.reload, {"watchdog.url": url})
+        def with_watchdog_url(url: str) -> AbstractContextManager[None]:
+            return self.after_calling(self.reload_config, {"watchdog.url": url})
 
-        cases: dict[str, Case] = {
-            "new URL": (moved_to(f"http://{free_address(self.host)}/"), "not accepted a ping"),
-            "own URL": (moved_to(f"http://{self.api.address}/ready"), "its own outage"),
-            "removed": (moved_to(""), "Nobody is alerted"),
+        cases: dict[str, FaultCase] = {
+            "new URL": (
+                with_watchdog_url(f"http://{free_address(self.host)}/"),
+                "not accepted a ping",
+            ),
+            "own URL": (with_watchdog_url(f"http://{self.api.address}/ready"), "its own outage"),
+            "removed": (with_watchdog_url(""), "Nobody is alerted"),
         }
-        self.check("fallback", cases, lambda: self.reload({"watchdog.url": self.url}))
+        self.assert_faults_are_reported(
+            "fallback", cases, lambda: self.reload_config({"watchdog.url": self.url})
+        )
 
     def test_regions(self) -> None:
         self.start_control_plane()
@@ -222,37 +270,51 @@ class Readiness(FleetCase):
         self.create_monitor("retired", regions=["eu"], enabled=False)
         self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
 
-        def monitor(*regions: str, **fields: object) -> AbstractContextManager[None]:
+        def with_monitor(*regions: str, **fields: object) -> AbstractContextManager[None]:
             target = f"http://{self.target}/"
-            return self.created("monitors", target=target, interval="1s", regions=regions, **fields)
+            return self.with_created_resource(
+                "monitors", target=target, interval="1s", regions=regions, **fields
+            )
 
-        high_quorum = monitor("eu", "us", "office", "strict", policy={"quorum": 4})
-        cases: dict[str, Case] = {
-            "one region": (monitor("eu"), "extra (has 1, needs 3)"),
-            "blocked by policy": (monitor("*"), "extra (has 2, needs 3)"),
+        high_quorum = with_monitor("eu", "us", "office", "strict", policy={"quorum": 4})
+        cases: dict[str, FaultCase] = {
+            "one region": (with_monitor("eu"), "extra (has 1, needs 3)"),
+            "blocked by policy": (with_monitor("*"), "extra (has 2, needs 3)"),
             "unreachable quorum": (high_quorum, "extra (has 3, needs 4)"),
-            "no longer private": (self.edited("regions/office", private=False), "wiki (has 1"),
-            "offline": (self.after(self.installation.agents["us"].shut_down), "shop (has 2"),
+            "no longer private": (
+                self.with_edited_resource("regions/office", private=False),
+                "wiki (has 1",
+            ),
+            "offline": (
+                self.after_calling(self.installation.agents["us"].shut_down),
+                "shop (has 2",
+            ),
         }
-        self.check("regions", cases)
+        self.assert_faults_are_reported("regions", cases)
 
     def test_backup(self) -> None:
         self.start_control_plane(
             {"backup.passphrase": PASSPHRASE, "backup.dir": str(self.backup_dir)}
         )
 
-        def latest() -> Path:
+        def latest_backup() -> Path:
             return max(self.backup_dir.glob("*.backup"))
 
         unwritable = {"backup.dir": str(self.control_plane.config)}
-        cases: dict[str, Case] = {
-            "deleted": (self.after(lambda: latest().unlink()), "deleted"),
-            "truncated": (self.after(lambda: os.truncate(latest(), 4096)), "changed"),
-            "unmounted": (self.after(self.backup_dir.rename, self.directory / "gone"), "deleted"),
-            "failing": (self.after(self.reload, unwritable), "failed"),
+        cases: dict[str, FaultCase] = {
+            "deleted": (self.after_calling(lambda: latest_backup().unlink()), "deleted"),
+            "truncated": (
+                self.after_calling(lambda: os.truncate(latest_backup(), 4096)),
+                "changed",
+            ),
+            "unmounted": (
+                self.after_calling(self.backup_dir.rename, self.directory / "gone"),
+                "deleted",
+            ),
+            "failing": (self.after_calling(self.reload_config, unwritable), "failed"),
         }
         self.expect_ready("backup")
-        self.check("backup", cases, self.reload)
+        self.assert_faults_are_reported("backup", cases, self.reload_config)
 
     def test_backup_on_postgres_replicas(self) -> None:
         database = self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))
@@ -261,9 +323,11 @@ class Readiness(FleetCase):
         passphrase_file.write_text(PASSPHRASE)
         manual = self.directory / "manual"
         self.control_plane.run("backup", manual, "--passphrase-file", passphrase_file)
-        self.check("backup", {"deleted manual backup": (self.after(manual.unlink), "deleted")})
+        self.assert_faults_are_reported(
+            "backup", {"deleted manual backup": (self.after_calling(manual.unlink), "deleted")}
+        )
 
-        # Only the replica can see its own mount.
+        # This replica writes its backups to a private mount, which the other replica can't see.
         self.backup_dir.mkdir()
         replica = self.installation.new_control_plane(
             free_address(self.host),
@@ -276,4 +340,6 @@ class Readiness(FleetCase):
         mount = 'mount -t tmpfs none "$0" && exec "$@"'
         replica.prefix = ["unshare", "-rm", "sh", "-c", mount, str(self.backup_dir)]
         replica.start_and_wait()
-        self.check("backup", {"lost replica": (self.after(replica.shut_down), "cannot see")})
+        self.assert_faults_are_reported(
+            "backup", {"lost replica": (self.after_calling(replica.shut_down), "cannot see")}
+        )

@@ -10,28 +10,28 @@ from harness.clock import wait_for
 
 from .browser import Browser
 from .case import IS_CAMPAIGN, TIMEOUT, FleetCase
-from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer, resolver_prefix
+from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer, dns_override_prefix
 from .routers import HOST, RouterChain, add_host_addresses, ip
 
 FAULTY_REGION = "ap-south"
 REGIONS = (FAULTY_REGION, "eu-west", "us-east")
 MONITORS = ("cart", "checkout", "login", "search", "stock")
-# Nothing listens here.
+# No server listens on this address, so connections to it are refused.
 WRONG_ADDRESS = "10.8.0.66"
-INTERVAL = 4 if IS_CAMPAIGN else 2
-FAULT_DELAY = 2.5 if IS_CAMPAIGN else 1.2
+CHECK_INTERVAL_SECONDS = 4 if IS_CAMPAIGN else 2
+FAULT_DELAY_SECONDS = 2.5 if IS_CAMPAIGN else 1.2
 # Matches the displayed delay, allowing an extra 0.2 s on a busy machine.
 FAULT_DELAY_PATTERN = r"2\.[5-7] s" if IS_CAMPAIGN else r"1\.[2-4] s"
 # The slowdown threshold is twice the baseline, so this delay leaves room for jitter on a busy
 # machine.
-BASELINE_DELAY = 0.3
-OTHER_REGIONS_NORMAL = rf"affecting {len(MONITORS)} monitors\. Other regions are normal"
+BASELINE_DELAY_SECONDS = 0.3
+OTHER_REGIONS_NORMAL_PATTERN = rf"affecting {len(MONITORS)} monitors\. Other regions are normal"
 
 
 @pytest.mark.namespace
 @pytest.mark.exclusive
 class RegionFaults(FleetCase):
-    """Puts each agent behind its own routers, with the edge server as its DNS resolver."""
+    """Puts each agent behind its own routers, and makes it use the test's DNS server."""
 
     host = HOST
 
@@ -43,14 +43,14 @@ class RegionFaults(FleetCase):
         self.authority = CertificateAuthority(self.directory)
         self.edge = EdgeServer(stack, HOST)
         certificate = self.authority.issue("new", 90)
-        resolver = resolver_prefix(self.directory, HOST)
+        resolver = dns_override_prefix(self.directory, HOST)
         self.chains = {}
         self.profiles = {}
 
         for number, region in enumerate(REGIONS, 1):
             self.chains[region] = RouterChain(stack, number)
             self.profiles[region] = self.edge.clients[f"10.{100 + number}.0.2"] = ClientProfile(
-                HOST, certificate, response_delay=BASELINE_DELAY
+                HOST, certificate, response_delay=BASELINE_DELAY_SECONDS
             )
             self.installation.connect_agent(
                 region,
@@ -59,7 +59,8 @@ class RegionFaults(FleetCase):
             )
 
         self.faulty_profile = self.profiles[FAULTY_REGION]
-        # Chromium aborts its requests when the host gains an address.
+        # Chromium aborts its requests when the host gains an IP address, so wait until no
+        # address is still being configured.
         wait_for(
             "the host's addresses", lambda: not check_output(["ip", "address", "show", "tentative"])
         )
@@ -71,8 +72,8 @@ class RegionFaults(FleetCase):
             self.create_monitor(
                 name,
                 target=f"https://{name}.{DOMAIN}:{self.edge.port}/",
-                interval=f"{INTERVAL}s",
-                timeout=f"{INTERVAL}s",
+                interval=f"{CHECK_INTERVAL_SECONDS}s",
+                timeout=f"{CHECK_INTERVAL_SECONDS}s",
             )
         wait_for("a baseline for each monitor and region", self.has_baselines, 2 * TIMEOUT)
 
@@ -85,7 +86,7 @@ class RegionFaults(FleetCase):
         limits = [region["band"]["limit"] for region in regions if region["band"]]
         self.assertLess(
             max(limits, default=0),
-            FAULT_DELAY * 1000,
+            FAULT_DELAY_SECONDS * 1000,
             "the machine is so busy that the fault would stay below the slowdown threshold",
         )
         return len(limits) == len(MONITORS) * len(REGIONS)
@@ -97,7 +98,10 @@ class RegionFaults(FleetCase):
         match each pattern in `details`.
         """
         now = time.time()
-        start = {"earliest": (now - INTERVAL - 1) * 1000, "latest": (now + INTERVAL + 1) * 1000}
+        start = {
+            "earliest": (now - CHECK_INTERVAL_SECONDS - 1) * 1000,
+            "latest": (now + CHECK_INTERVAL_SECONDS + 1) * 1000,
+        }
         name = self._testMethodName.removeprefix("test_").replace("_", "-")
         self.browser.expect(
             {
@@ -111,24 +115,24 @@ class RegionFaults(FleetCase):
         )
 
     def test_slow_tls(self):
-        self.faulty_profile.tls_delay = FAULT_DELAY
+        self.faulty_profile.tls_delay = FAULT_DELAY_SECONDS
         self.expect_on_dashboard(
             rf"TLS handshake time is {FAULT_DELAY_PATTERN} \(normally [\d.]+ ms\) since .*, "
-            rf"{OTHER_REGIONS_NORMAL}"
+            rf"{OTHER_REGIONS_NORMAL_PATTERN}"
         )
 
     @pytest.mark.campaign
     def test_slow_dns(self):
-        self.faulty_profile.dns_delay = FAULT_DELAY
+        self.faulty_profile.dns_delay = FAULT_DELAY_SECONDS
         self.expect_on_dashboard(
             rf"DNS lookup time is {FAULT_DELAY_PATTERN} \(normally [\d.]+ ms\) since .*, "
-            rf"{OTHER_REGIONS_NORMAL}"
+            rf"{OTHER_REGIONS_NORMAL_PATTERN}"
         )
 
     @pytest.mark.campaign
     def test_slow_target_everywhere(self):
         for profile in self.profiles.values():
-            profile.response_delay = FAULT_DELAY
+            profile.response_delay = FAULT_DELAY_SECONDS
         self.expect_on_dashboard(
             rf"Time to first byte is {FAULT_DELAY_PATTERN} \(normally .*, "
             rf"affecting {len(MONITORS)} monitors",

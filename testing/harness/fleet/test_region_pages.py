@@ -33,7 +33,7 @@ class RegionPages(FleetCase):
         )
         return 200
 
-    def quantiles(self, monitor, end):
+    def compute_latency_quantiles(self, monitor, end):
         """Computes each region's latency quantiles from raw results, using the nearest rank."""
         durations = {region: [] for region in REGIONS}
         for result in self.results(monitor):
@@ -110,5 +110,5 @@ class RegionPages(FleetCase):
 
         period = {"from": math.floor(started_at - 10) * 1000, "to": end * 1000}
         Browser(self, "region-pages.mjs").expect(
-            expected | {"period": period, "quantiles": self.quantiles(monitor, end)}
+            expected | {"period": period, "quantiles": self.compute_latency_quantiles(monitor, end)}
         )

@@ -1,4 +1,4 @@
-"""Several agents in a region, private regions, and renames."""
+"""Tests regions with several agents, private regions, and renaming a region."""
 
 import time
 from collections import defaultdict

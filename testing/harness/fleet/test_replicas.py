@@ -1,4 +1,4 @@
-"""Two control planes share PostgreSQL, and one fails or is upgraded."""
+"""Tests failover and upgrades with two control plane replicas that share a PostgreSQL database."""
 
 import os
 import signal

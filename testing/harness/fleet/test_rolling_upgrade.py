@@ -14,25 +14,35 @@ from harness.database import scratch_database
 from .case import BIN_DIR, FleetCase
 
 # Each monitor fails with its own status, so that their alerts aren't grouped.
-STATUSES = {"open": 500, "acknowledged": 502, "silenced": 503, "delayed": 504, "mixed": 404}
+FAILURE_STATUS_BY_MONITOR = {
+    "open": 500,
+    "acknowledged": 502,
+    "silenced": 503,
+    "delayed": 504,
+    "mixed": 404,
+}
 SUPPRESSION_SECONDS = 150
-# How long to watch for a repeated notification.
-QUIET_SECONDS = 30
+# After the last expected notification, the test waits this long to detect duplicates.
+DUPLICATE_WAIT_SECONDS = 30
 
 
 @pytest.mark.campaign
 class RollingUpgrade(FleetCase):
     async def handle_request(self, headers, _body):
         monitor = headers["x-hyperverge-check"].split("/")[0]
-        return STATUSES[monitor] if monitor in self.failing else 200
+        return FAILURE_STATUS_BY_MONITOR[monitor] if monitor in self.failing else 200
 
     def expect_notifications(self, counts):
-        def received():
+        def received_counts():
             return Counter(message["data"]["subject"]["name"] for message in self.notifications)
 
         expected = Counter(counts)
-        wait_for(f"notifications {counts}", lambda: received() >= expected, 2 * SUPPRESSION_SECONDS)
-        self.assertEqual(received(), expected)
+        wait_for(
+            f"notifications {counts}",
+            lambda: received_counts() >= expected,
+            2 * SUPPRESSION_SECONDS,
+        )
+        self.assertEqual(received_counts(), expected)
 
     def start_released_installation(self):
         """Starts two replicas and two agents, and returns the second replica."""
@@ -57,7 +67,7 @@ class RollingUpgrade(FleetCase):
 
     def test_each_incident_sends_one_alert_and_one_recovery(self):
         replica = self.start_released_installation()
-        for name in STATUSES:
+        for name in FAILURE_STATUS_BY_MONITOR:
             host = next(self.installation.target_hosts)
             target = self.installation.servers.listen(host, self.handle_request)
             policy = {"notify_after": f"{SUPPRESSION_SECONDS}s"} if name == "delayed" else {}
@@ -68,7 +78,7 @@ class RollingUpgrade(FleetCase):
         silence = {"matchers": {"monitors": ["silenced"]}, "comment": "Deploy", "ends_at": ends_at}
         self.api.create("silences", silence)
 
-        self.failing.update(STATUSES.keys() - {"mixed"})
+        self.failing.update(FAILURE_STATUS_BY_MONITOR.keys() - {"mixed"})
         self.expect_notifications({"open": 1, "acknowledged": 1})
         incident = self.api.items("incidents", monitor="acknowledged")[0]
         self.api.call("POST", f"incidents/{incident['id']}/acknowledge")
@@ -77,10 +87,12 @@ class RollingUpgrade(FleetCase):
         self.failing.add("mixed")
         self.expect_notifications({"open": 1, "acknowledged": 1, "mixed": 1})
         self.upgrade(replica)
-        self.expect_notifications(dict.fromkeys(STATUSES, 1))
+        self.expect_notifications(dict.fromkeys(FAILURE_STATUS_BY_MONITOR, 1))
 
         self.failing.clear()
-        self.expect_notifications(dict.fromkeys(STATUSES, 2))
-        sleep(QUIET_SECONDS)
-        recoveries = [message["type"] for message in self.notifications[len(STATUSES) :]]
-        self.assertEqual(recoveries, ["incident.resolved"] * len(STATUSES))
+        self.expect_notifications(dict.fromkeys(FAILURE_STATUS_BY_MONITOR, 2))
+        sleep(DUPLICATE_WAIT_SECONDS)
+        recoveries = [
+            message["type"] for message in self.notifications[len(FAILURE_STATUS_BY_MONITOR) :]
+        ]
+        self.assertEqual(recoveries, ["incident.resolved"] * len(FAILURE_STATUS_BY_MONITOR))

@@ -14,11 +14,11 @@ from harness.clock import wait_for
 from .case import TIMEOUT, FleetCase
 from .shell import ShellCase
 
-MONITOR = {"target": "https://shop.test/"}
-CHANNEL = {"kind": "webhook", "config": {"url": "http://127.0.0.1:1/"}}
-NAMED_RESOURCES: dict[str, Mapping[str, object]] = {
-    "monitors": MONITOR,
-    "channels": CHANNEL,
+MONITOR_FIELDS = {"target": "https://shop.test/"}
+CHANNEL_FIELDS = {"kind": "webhook", "config": {"url": "http://127.0.0.1:1/"}}
+FIELDS_BY_COLLECTION: dict[str, Mapping[str, object]] = {
+    "monitors": MONITOR_FIELDS,
+    "channels": CHANNEL_FIELDS,
     "routes": {"channels": ["ops"]},
     "objectives": {"monitors": ["shop"], "target": 99},
     "secrets": {"hosts": ["shop.test"], "value": "sample value"},
@@ -73,7 +73,7 @@ class Writes(ShellCase):
     def setUp(self) -> None:
         super().setUp()
         self.start_with_cli()
-        self.api.create("monitors", {"name": "shop", **MONITOR})
+        self.api.create("monitors", {"name": "shop", **MONITOR_FIELDS})
 
     def send(self, request: str, body: str = "", **headers: str) -> Response:
         method, path = request.split()
@@ -125,15 +125,15 @@ class Writes(ShellCase):
         self.assertIn("not validated", self.shell(f"{edit} --interval 5m --dry-run").stderr)
 
     def test_etag_does_not_match_another_resource_with_the_same_name(self) -> None:
-        self.api.create("channels", {"name": "ops", **CHANNEL})
-        for collection, fields in NAMED_RESOURCES.items():
+        self.api.create("channels", {"name": "ops", **CHANNEL_FIELDS})
+        for collection, fields in FIELDS_BY_COLLECTION.items():
             path = f"/api/v1/{collection}"
-            old_tags: list[str] = []
+            old_etags: list[str] = []
             for method, body in (("PATCH", '{"name": "old"}'), ("DELETE", ""), ("DELETE", "")):
                 created = self.send(f"POST {path}", json.dumps({"name": "web", **fields}))
                 self.assertEqual(created.status, 201, created.text)
                 request = f"{method} {path}/web"
-                for tag in old_tags:
+                for tag in old_etags:
                     self.assertEqual(self.send(request, body, if_match=tag).status, 412, request)
                     self.assertEqual(self.send(f"GET {path}/web", if_none_match=tag).status, 200)
 
@@ -142,7 +142,7 @@ class Writes(ShellCase):
                 tag = self.send(f"GET {path}/web").etag
                 self.assertEqual(self.send(f"PATCH {path}/web", "{}", if_match=tag).status, 200)
                 self.assertLess(self.send(request, body, if_match=created.etag).status, 300)
-                old_tags += [created.etag, tag]
+                old_etags += [created.etag, tag]
 
     def test_token_use_is_recorded_after_the_database_was_busy(self) -> None:
         script = Api(self.installation.address)

@@ -18,14 +18,18 @@ OFFLINE_REGION = "us-east"
 REGIONS = (SLOW_REGION, HEALTHY_REGION, OFFLINE_REGION)
 # Each monitor's normal response time, in seconds. The slowdown threshold is twice the baseline,
 # which leaves room for jitter on a busy machine.
-BASELINE_DELAYS = {"cart": 0.5, "login": 0.3}
-SLOW_DELAY = 1.2
+BASELINE_SECONDS_BY_MONITOR = {"cart": 0.5, "login": 0.3}
+SLOW_RESPONSE_SECONDS = 1.2
 
 
 class StartPage(FleetCase):
     async def handle_request(self, headers, _body):
         monitor, region, _ = headers["x-hyperverge-check"].split("/")
-        await asyncio.sleep(SLOW_DELAY if region == self.slow_region else BASELINE_DELAYS[monitor])
+        await asyncio.sleep(
+            SLOW_RESPONSE_SECONDS
+            if region == self.slow_region
+            else BASELINE_SECONDS_BY_MONITOR[monitor]
+        )
         return 503 if monitor in self.failing else 200
 
     def has_baselines(self):
@@ -34,7 +38,7 @@ class StartPage(FleetCase):
             for monitor in self.api.items("region-comparison")
             for region in monitor["regions"]
         ]
-        return sum(map(bool, baselines)) == len(BASELINE_DELAYS) * len(REGIONS)
+        return sum(map(bool, baselines)) == len(BASELINE_SECONDS_BY_MONITOR) * len(REGIONS)
 
     @pytest.mark.slow
     def test_dashboard_describes_and_sorts_problems(self):
@@ -52,18 +56,18 @@ class StartPage(FleetCase):
             },
         )
 
-        for name in BASELINE_DELAYS:
+        for name in BASELINE_SECONDS_BY_MONITOR:
             self.create_monitor(name, interval="2s", timeout="2s", notify=["hook", "chat"])
         wait_for("a baseline for each monitor and region", self.has_baselines, 2 * TIMEOUT)
 
-        def expect_situation(situation, region_or_channel):
+        def expect_dashboard_state(situation, region_or_channel):
             browser.step(
                 {"situation": situation, "name": region_or_channel, "startedAt": time.time() * 1000}
             )
 
-        expect_situation("calm", HEALTHY_REGION)
+        expect_dashboard_state("calm", HEALTHY_REGION)
         self.slow_region = SLOW_REGION
-        expect_situation("slow", SLOW_REGION)
+        expect_dashboard_state("slow", SLOW_REGION)
 
         self.slow_region = None
         self.installation.agents.pop(OFFLINE_REGION).stop(kill=True)

@@ -1,6 +1,7 @@
-"""The backup before a migration, starting from the recorded database of version 0.5.0.
+"""Tests the automatic backup before a schema migration, using a database saved by version 0.5.0.
 
-The cases run in their own namespaces, because they mount a disk and the recording has channels.
+The tests run in their own namespaces, because they mount a disk, and because the saved database
+has notification channels that must not be contacted.
 """
 
 import fcntl
@@ -15,7 +16,7 @@ import pytest
 
 from .case import REPO_ROOT, FleetCase
 
-RECORDING = REPO_ROOT / "testing/scenarios/released/format-5/sqlite.tar.gz"
+RELEASED_DATABASE_ARCHIVE = REPO_ROOT / "testing/scenarios/released/format-5/sqlite.tar.gz"
 
 
 def schema_version(database: Path) -> int:
@@ -28,21 +29,27 @@ class UpgradeBackups(FleetCase):
     def setUp(self) -> None:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         super().setUp()
-        extract = ["tar", "-xf", RECORDING, "--strip-components=2", "./control-plane"]
+        extract = [
+            "tar",
+            "-xf",
+            RELEASED_DATABASE_ARCHIVE,
+            "--strip-components=2",
+            "./control-plane",
+        ]
         subprocess.run(extract, cwd=self.directory, check=True)
         self.database = self.directory / "control-plane.db"
         self.released_schema = schema_version(self.database)
         self.backup_dir = self.directory / "backups"
         self.backup_dir.mkdir()
 
-    def only_backup(self) -> Path:
+    def assert_single_backup(self) -> Path:
         (backup,) = self.backup_dir.iterdir()
         self.assertEqual(schema_version(backup), self.released_schema)
         self.assertGreater(schema_version(self.database), self.released_schema)
         return backup
 
     def test_first_start_takes_a_backup_that_restores(self) -> None:
-        """With RELEASED_BIN set to the binaries of 0.5.0, those restore and serve the backup."""
+        """If RELEASED_BIN points to version 0.5.0, that version restores the backup and starts."""
         (self.backup_dir / "before-upgrade-to-0.5.0.backup").touch()
         for command in (["keys", "list"], ["keys", "reset"], ["check-config"]):
             self.control_plane.run(*command)
@@ -51,7 +58,7 @@ class UpgradeBackups(FleetCase):
         for _ in range(2):
             self.control_plane.start_and_wait()
             self.control_plane.shut_down()
-        backup = self.only_backup()
+        backup = self.assert_single_backup()
 
         if released_dir := os.environ.get("RELEASED_BIN"):
             self.control_plane.path = Path(released_dir) / self.control_plane.path.name
@@ -66,7 +73,7 @@ class UpgradeBackups(FleetCase):
                 lambda kind: self.control_plane.run("keys", "rotate", kind), ["link", "session"]
             )
         self.assertEqual(sum("backed up" in output for output in outputs), 1)
-        self.control_plane.run("restore", "--replace", self.only_backup())
+        self.control_plane.run("restore", "--replace", self.assert_single_backup())
 
     def test_upgrade_continues_without_room_for_a_backup(self) -> None:
         mount = ["mount", "-t", "tmpfs", "-o", "size=1m", "none", self.backup_dir]

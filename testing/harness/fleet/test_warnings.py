@@ -9,7 +9,7 @@ from harness.clock import wait_for
 from .shell import ShellCase
 
 TOKEN = "k8Qz3vXw71LmPa92"
-# The expression that reads the status, by monitor name and URL path.
+# Maps each monitor name, which is also its URL path, to the expression that reads its status.
 STATUS_EXPRESSIONS = {"json": "response.json().status", "text": "response.body.trim()"}
 
 
@@ -50,10 +50,10 @@ class Warnings(ShellCase):
             server.status = status
 
     def wait_for_components(self, **expected: str) -> None:
-        def states() -> dict[str, str]:
+        def component_states() -> dict[str, str]:
             return {name: part.state for name, part in self.api.page("acme").parts.items()}
 
-        wait_for(f"the components to be {expected}", lambda: states() == expected)
+        wait_for(f"the components to be {expected}", lambda: component_states() == expected)
 
     def wait_for_alerts(self, severity: str, status: str) -> None:
         def has_alert(monitor: str) -> bool:

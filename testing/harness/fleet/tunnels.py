@@ -1,4 +1,4 @@
-"""Links between network namespaces, built from TUN devices because not every kernel has netem."""
+"""Simulates network delay between namespaces with TUN devices, because some kernels lack netem."""
 
 import fcntl
 import os
@@ -27,7 +27,7 @@ def open_tun(name: str) -> int:
 
 
 def create_link(namespace: Namespace, address: str) -> tuple[int, int]:
-    """Returns the host's device and the namespace's. The caller copies packets between them."""
+    """Returns the host's and the namespace's TUN devices. The caller must forward the packets."""
     name = f"near{namespace.pid}"
     devices = open_tun(name), open_tun("far")
     ip(
@@ -39,7 +39,7 @@ def create_link(namespace: Namespace, address: str) -> tuple[int, int]:
     return devices
 
 
-class DelayLine:
+class PacketDelayQueue:
     """Writes packets to a device in order, each after the same delay."""
 
     def __init__(self, device: int, seconds: float) -> None:
@@ -61,12 +61,15 @@ class DelayLine:
 def connect_delayed_link(
     namespace: Namespace, address: str, round_trip: Callable[[str], float]
 ) -> None:
-    """`round_trip` returns the delay in seconds between the namespace and a host address."""
+    """Connects the namespace to the host through a link that delays every packet.
+
+    `round_trip` receives a host IP address, and returns its round-trip time in seconds.
+    """
 
     def forward(source: int, destination: int, host_field: slice) -> None:
-        line_with_delay = cache(partial(DelayLine, destination))
+        get_delay_queue = cache(partial(PacketDelayQueue, destination))
         while packet := os.read(source, MAX_PACKET_BYTES):
-            line_with_delay(round_trip(socket.inet_ntoa(packet[host_field])) / 2).send(packet)
+            get_delay_queue(round_trip(socket.inet_ntoa(packet[host_field])) / 2).send(packet)
 
     host_device, agent_device = create_link(namespace, address)
     run_in_background(partial(forward, host_device, agent_device, IPV4_SOURCE))

@@ -1,4 +1,4 @@
-"""Runs the commands from the README and the manual on fresh hosts.
+"""Tests the installation commands from the README and the documentation on fresh Debian hosts.
 
 Usage: `python3 -m harness.hosts [PART…]`
 """
@@ -16,9 +16,9 @@ from .host import (
     REPO_ROOT,
     TIMEOUT_SECONDS,
     Host,
-    documented_commands,
     ensure_image,
     new_host,
+    read_documented_commands,
     require,
     run,
 )
@@ -39,7 +39,9 @@ def strip_build_commands(commands: str) -> str:
 
 def install(host: Host) -> re.Match[str]:
     started_at = time.monotonic()
-    output = host.shell(strip_build_commands(documented_commands("README.md", "## Install it")[0]))
+    output = host.shell(
+        strip_build_commands(read_documented_commands("README.md", "## Install it")[0])
+    )
     setup_url = SETUP_URL_PATTERN.search(output)
     require(
         f"one command prints an address after {time.monotonic() - started_at:.0f} s",
@@ -67,7 +69,7 @@ def check_quick_start() -> None:
         register(install(host))
         host.shell(
             "set -x\n"
-            + first_alert.ALLOW_LOOPBACK
+            + first_alert.ALLOW_LOOPBACK_SCRIPT
             + first_alert.build_script(OWNER_CREDENTIALS["email"], OWNER_CREDENTIALS["password"])
             + INVALID_RELOAD_SCRIPT
         )
@@ -115,7 +117,9 @@ def check_individual_packages() -> None:
     with new_host("parts") as host:
         host.shell(
             strip_build_commands(
-                documented_commands("docs/operations/install.md", "## Each package by itself")[0]
+                read_documented_commands("docs/operations/install.md", "## Each package by itself")[
+                    0
+                ]
             )
         )
         output = host.shell(
@@ -143,7 +147,7 @@ def check_port_conflict() -> None:
             "systemd-run --unit other python3 -m http.server 4000; "
             "curl --retry 9 --retry-connrefused http://127.0.0.1:4000/"
         )
-        command = strip_build_commands(documented_commands("README.md", "## Install it")[0])
+        command = strip_build_commands(read_documented_commands("README.md", "## Install it")[0])
         output = host.shell(command)
         require(
             "a failed start names its cause",
@@ -166,7 +170,7 @@ def check_container() -> None:
 
     try:
         commands = strip_build_commands(
-            documented_commands("docs/operations/install.md", "### Without Compose")[0]
+            read_documented_commands("docs/operations/install.md", "### Without Compose")[0]
         )
         # `logs --follow` would block, so poll the logs instead.
         run("sh", "-ec", commands.replace("docker ", "podman ").replace("logs --follow", "logs"))
@@ -190,7 +194,7 @@ def check_container() -> None:
         run("podman", "volume", "rm", "--force", "hyperverge")
 
 
-PARTS = {
+CHECKS_BY_NAME = {
     "quick_start": check_quick_start,
     "regions": check_adding_regions,
     "parts": check_individual_packages,
@@ -200,7 +204,7 @@ PARTS = {
 
 ensure_image()
 try:
-    for name in sys.argv[1:] or PARTS:
-        PARTS[name]()
+    for name in sys.argv[1:] or CHECKS_BY_NAME:
+        CHECKS_BY_NAME[name]()
 except HarnessError as error:
     sys.exit(f"manual: FAILED: {error}")

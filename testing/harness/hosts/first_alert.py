@@ -1,15 +1,15 @@
-"""Builds a script from the quick start. A local server stands in for the website and Slack."""
+"""Builds a shell script from the quick start guide. A local server mocks the website and Slack."""
 
-from .host import documented_commands
+from .host import read_documented_commands
 
-ALLOW_LOOPBACK = r"""
+ALLOW_LOOPBACK_SCRIPT = r"""
 sed -i '/^\[egress]/,/^$/ s|^#allow = .*|allow = ["127.0.0.1"]|' /etc/hyperverge/control-plane.toml
 systemctl reload hyperverge-control-plane
 hyperverge-agent allow 127.0.0.1
 systemctl try-restart hyperverge-agent
 """
 
-START_SERVER = """
+START_SERVER_SCRIPT = """
 python3 -u - >notifications.log 2>server.log <<'END' &
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -36,11 +36,11 @@ def retry_command(command: str) -> str:
 
 
 def build_script(email: str, password: str) -> str:
-    login, create_monitor, create_channel, break_check, explain, fix_check = documented_commands(
-        "docs/guides/quick-start.md"
+    login, create_monitor, create_channel, break_check, explain, fix_check = (
+        read_documented_commands("docs/guides/quick-start.md")
     )
     steps = [
-        START_SERVER,
+        START_SERVER_SCRIPT,
         f"export HYPERVERGE_PASSWORD='{password}'\n",
         login.replace("you@example.com", email),
         create_monitor.replace("https://your-site.example", "http://127.0.0.1:8080/"),

@@ -1,4 +1,4 @@
-"""A fresh Debian host with systemd: a podman container with a network namespace of its own."""
+"""Simulates a fresh Debian host with systemd, using a Podman container with its own network."""
 
 import re
 import subprocess
@@ -36,7 +36,7 @@ def run(*command: object) -> str:
     ).stdout.strip()
 
 
-def documented_commands(page: str, heading: str = "") -> list[str]:
+def read_documented_commands(page: str, heading: str = "") -> list[str]:
     """Returns the shell code blocks of a Markdown page, starting at `heading`."""
     text = (REPO_ROOT / page).read_text()
     return re.findall(

@@ -1,4 +1,4 @@
-"""Runs the install command from `hyperverge regions enrol` on fresh hosts."""
+"""Tests the install command that `hyperverge regions enrol` prints, on fresh hosts."""
 
 import subprocess
 import tempfile

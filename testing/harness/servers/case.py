@@ -27,7 +27,7 @@ TIMEOUT_SECONDS = 120
 
 @dataclass
 class CheckVariant:
-    """A monitor configuration, and the equivalent call of the server's native client."""
+    """Pairs a monitor configuration with the equivalent call to the server's native client."""
 
     monitor: dict
     # A function that returns whether the native client succeeds.
@@ -49,7 +49,7 @@ def run(*command, **options):
     )
 
 
-def success_probe(*command, **options):
+def create_success_check(*command, **options):
     return lambda: run(*command, **options).returncode == 0
 
 

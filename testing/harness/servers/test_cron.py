@@ -1,4 +1,4 @@
-"""Compares two years of due times with cronsim, which matches Debian's cron."""
+"""Tests two years of cron schedules against cronsim, a library that matches Debian's cron."""
 
 import unittest
 from datetime import UTC, datetime
@@ -9,7 +9,13 @@ from cronsim import CronSim
 
 from .case import EXAMPLES_DIR, run
 
-ZONES = ("Europe/Berlin", "America/New_York", "Australia/Sydney", "Europe/London", "Asia/Kathmandu")
+TIME_ZONES = (
+    "Europe/Berlin",
+    "America/New_York",
+    "Australia/Sydney",
+    "Europe/London",
+    "Asia/Kathmandu",
+)
 # These zones change their clocks at midnight or by half an hour, where cronsim mishandles wildcard
 # hours and minutes. For those cases, take local times from cronsim and convert them here.
 UNUSUAL_DST_ZONES = ("America/Santiago", "Australia/Lord_Howe")
@@ -90,7 +96,7 @@ class Cron(unittest.TestCase):
         (start_timestamp, end_timestamp) = (
             int(at.timestamp()) for at in (PERIOD_START, PERIOD_END)
         )
-        for expression, zone in product(CRON_EXPRESSIONS, ZONES + UNUSUAL_DST_ZONES):
+        for expression, zone in product(CRON_EXPRESSIONS, TIME_ZONES + UNUSUAL_DST_ZONES):
             with self.subTest(line=expression, zone=zone):
                 expected = cronsim_due_times(expression, ZoneInfo(zone))
                 result = run(
@@ -106,7 +112,7 @@ class Cron(unittest.TestCase):
                 count += len(actual)
 
         print(
-            f"cron: {len(CRON_EXPRESSIONS)} lines in {len(ZONES + UNUSUAL_DST_ZONES)} zones, "
+            f"cron: {len(CRON_EXPRESSIONS)} lines in {len(TIME_ZONES + UNUSUAL_DST_ZONES)} zones, "
             f"{count} due times",
             flush=True,
         )

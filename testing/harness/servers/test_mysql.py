@@ -9,9 +9,9 @@ from .case import (
     WRONG_PASSWORD,
     CheckVariant,
     ServerCase,
+    create_success_check,
     free_port,
     run,
-    success_probe,
 )
 
 SECURITY_MODES = ("none", "starttls")
@@ -45,7 +45,7 @@ class Mysql(ServerCase):
             "--user=root",
             *base_options,
             *options,
-            ready=success_probe(*self.root_sql_command, "DO 1"),
+            ready=create_success_check(*self.root_sql_command, "DO 1"),
         )
         self.run_checked(*self.root_sql_command, "CREATE DATABASE shop; CREATE USER bare")
 
@@ -76,7 +76,7 @@ class Mysql(ServerCase):
             if field in flag_by_field
         ]
         return CheckVariant(
-            monitor, success_probe(*self.client_command, *flags, *arguments), reason
+            monitor, create_success_check(*self.client_command, *flags, *arguments), reason
         )
 
     def build_variants(self, plugins, flags):

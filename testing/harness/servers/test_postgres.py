@@ -13,9 +13,9 @@ from .case import (
     WRONG_PASSWORD,
     CheckVariant,
     ServerCase,
+    create_success_check,
     free_port,
     is_listening,
-    success_probe,
 )
 
 # SASLprep normalises the first password to `pä2ss`, and rejects the second.
@@ -75,7 +75,7 @@ class Postgres(ServerCase):
             *options,
             user="postgres",
             cwd=self.directory,
-            ready=success_probe(*psql_command, "SELECT 1"),
+            ready=create_success_check(*psql_command, "SELECT 1"),
         )
 
         for user in AUTH_METHOD_BY_USER:
@@ -102,7 +102,7 @@ class Postgres(ServerCase):
         environment = os.environ | {"PGPASSWORD": login["password"]}
         return CheckVariant(
             monitor,
-            success_probe(
+            create_success_check(
                 self.bin_dir / "psql", "-Xw", conninfo, "-c", "SELECT 1", env=environment
             ),
             reason,
@@ -144,7 +144,7 @@ class Postgres(ServerCase):
             self.build_variant(port, login, "tls_self_signed", self.untrusted_certificate),
             CheckVariant(
                 {"kind": "postgres", "target": f"{HOST}:{port}"},
-                success_probe(self.bin_dir / "pg_isready", "-h", HOST, "-p", port),
+                create_success_check(self.bin_dir / "pg_isready", "-h", HOST, "-p", port),
             ),
         ]
 

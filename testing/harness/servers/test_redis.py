@@ -60,7 +60,7 @@ class Redis(ServerCase):
     def build_variants(self, server, client, password):
         plain_port, tls_port = self.start_server(server, password)
 
-        def variant(login, reason=None, ca_file=None):
+        def create_variant(login, reason=None, ca_file=None):
             monitor = {
                 "kind": "redis",
                 "target": f"{HOST}:{tls_port if ca_file else plain_port}",
@@ -85,17 +85,19 @@ class Redis(ServerCase):
             )
 
         variants = [
-            variant({}),
-            variant({"password": PASSWORD}),
-            variant({"password": PASSWORD}, ca_file=self.certificate),
+            create_variant({}),
+            create_variant({"password": PASSWORD}),
+            create_variant({"password": PASSWORD}, ca_file=self.certificate),
         ]
         if password:
             variants += [
-                variant({"password": WRONG_PASSWORD}, "redis_login"),
-                variant({"username": "monitor", "password": PASSWORD}),
-                variant({"username": "monitor", "password": WRONG_PASSWORD}, "redis_login"),
-                variant({"username": "bare"}),
-                variant({"password": PASSWORD}, "tls_self_signed", self.untrusted_certificate),
+                create_variant({"password": WRONG_PASSWORD}, "redis_login"),
+                create_variant({"username": "monitor", "password": PASSWORD}),
+                create_variant({"username": "monitor", "password": WRONG_PASSWORD}, "redis_login"),
+                create_variant({"username": "bare"}),
+                create_variant(
+                    {"password": PASSWORD}, "tls_self_signed", self.untrusted_certificate
+                ),
             ]
         return variants
 

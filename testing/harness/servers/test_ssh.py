@@ -32,7 +32,7 @@ KEY_EXCHANGES = [
 class Ssh(ServerCase):
     def setUp(self):
         super().setUp()
-        # The privilege separation directories of the two OpenSSH builds.
+        # Debian's and conda's OpenSSH builds need these directories for privilege separation.
         for directory in ("/run/sshd", "/var/empty"):
             Path(directory).mkdir(exist_ok=True)
 
@@ -85,7 +85,7 @@ class Ssh(ServerCase):
         )
 
     def check_openssh(self, server, client, key_exchanges, pause):
-        def variant(keys, expected_key, *options, **expectations):
+        def create_variant(keys, expected_key, *options, **expectations):
             port = free_port()
             settings = [
                 f"ListenAddress={HOST}:{port}",
@@ -104,15 +104,15 @@ class Ssh(ServerCase):
             )
             return self.build_variant(client, port, expected_key, options, **expectations)
 
-        variants = [variant([key], key) for key in HOST_KEY_TYPES]
+        variants = [create_variant([key], key) for key in HOST_KEY_TYPES]
         variants += [
-            variant(["ed25519"], "ed25519", f"KexAlgorithms={exchange}")
+            create_variant(["ed25519"], "ed25519", f"KexAlgorithms={exchange}")
             for exchange in key_exchanges
         ]
         variants += [
-            variant(["ed25519", "p256", "rsa"], "rsa"),
-            variant(["ed25519", "p256", "rsa"], "stranger", reason="ssh_host_key"),
-            variant(
+            create_variant(["ed25519", "p256", "rsa"], "rsa"),
+            create_variant(["ed25519", "p256", "rsa"], "stranger", reason="ssh_host_key"),
+            create_variant(
                 ["rsa"],
                 "rsa",
                 "KexAlgorithms=diffie-hellman-group16-sha512",

@@ -220,10 +220,10 @@ def main() -> int:
 
     for _, comparison in failures[options.print :]:
         print(f"WRONG: {comparison.plan.settings.name}: {': '.join(comparison.problems[0])}")
-    partial_problems = [
-        problem for test_round in finished_rounds for problem in test_round.partial_problems
+    partial_outage_problems = [
+        problem for test_round in finished_rounds for problem in test_round.partial_outage_problems
     ]
-    for problem in partial_problems:
+    for problem in partial_outage_problems:
         print(f"WRONG: {problem}")
 
     print(*report.summarise_rounds(finished_rounds), sep="\n")
@@ -234,14 +234,14 @@ def main() -> int:
         f"and {cpu_seconds:.0f} s of processor time."
     )
 
-    if is_complete and not failures and not partial_problems:
+    if is_complete and not failures and not partial_outage_problems:
         shutil.rmtree(directory)
         return 0
     print(
         f"FAILED with seed {options.seed}. `--round N` repeats one round. The "
         f"logs are in {directory}."
     )
-    return 1 if failures or partial_problems else 2
+    return 1 if failures or partial_outage_problems else 2
 
 
 sys.exit(main())

@@ -5,7 +5,7 @@ from math import inf
 
 from harness.spans import Span, State, StateTrack
 
-from .limits import MIN_UNCONFIRMED_OUTAGE, RESULT_LOSS_WINDOW
+from .limits import MIN_UNCONFIRMED_OUTAGE_SECONDS, RESULT_LOSS_WINDOW_SECONDS
 from .log import InstallationLog, Interpretation, MonitorLog, MonitorSettings, Request
 
 STATES_BY_SEVERITY: Sequence[State] = ("up", "degraded", "down")
@@ -28,7 +28,7 @@ def expected_verdicts(
         for region in regions
     }
     tracks = {
-        region: region_track(requests[region], log, interpretation, now) for region in regions
+        region: region_state_track(requests[region], log, interpretation, now) for region in regions
     }
     revoked_at = {
         region: interpretation.effective_time(call)
@@ -61,15 +61,15 @@ def expected_verdicts(
     first_checks = [region_requests[0].at for region_requests in requests.values()]
     times = [*edit_times, *change_times, *first_checks, *revoked_at.values()]
 
-    unconfirmed_track = StateTrack.sampled(
+    unconfirmed_outage_track = StateTrack.sampled(
         times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down"
     )
-    min_length = MIN_UNCONFIRMED_OUTAGE + (
+    min_length = MIN_UNCONFIRMED_OUTAGE_SECONDS + (
         TIMING_MARGIN_SECONDS if interpretation is Interpretation.EARLY else -TIMING_MARGIN_SECONDS
     )
     long_failures = [
         span
-        for span in unconfirmed_track.spans("down", Span(min(times), now))
+        for span in unconfirmed_outage_track.spans("down", Span(min(times), now))
         if span.length >= min_length
     ]
     return StateTrack.sampled(
@@ -86,7 +86,8 @@ def affects_verdict(
 ) -> bool:
     settings = log.settings_at(request.at, interpretation)
     may_be_lost = any(
-        region == request.region and stop.start - RESULT_LOSS_WINDOW <= request.at <= stop.end
+        region == request.region
+        and stop.start - RESULT_LOSS_WINDOW_SECONDS <= request.at <= stop.end
         for region, stop in installation.agent_stops
     )
     return (
@@ -96,10 +97,10 @@ def affects_verdict(
     )
 
 
-def region_track(
+def region_state_track(
     requests: Sequence[Request], log: MonitorLog, interpretation: Interpretation, now: float
 ) -> StateTrack:
-    """Returns one region's state over time. A pause resets it to `none` until the next check."""
+    """Returns one region's state over time. Pausing sets it to `none` until the next check."""
     pause_times = [
         interpretation.effective_time(revision.api_call)
         for revision in log.revisions
@@ -114,7 +115,7 @@ def region_track(
     for request, next_at in zip(requests, [*(request.at for request in requests[1:]), now]):
         settings = log.settings_at(request.at, interpretation)
         streak = [*streak, request] if streak and streak[0].state == request.state else [request]
-        if len(streak) >= required_streak(state, request.state, settings):
+        if len(streak) >= required_consecutive_checks(state, request.state, settings):
             state = request.state
             changes.append((streak[0].at, state))
         paused_at = min(filter(Span(request.at, next_at).contains, pause_times), default=inf)
@@ -127,7 +128,7 @@ def region_track(
     return StateTrack(changes)
 
 
-def required_streak(state: State, observed: State, settings: MonitorSettings) -> int:
+def required_consecutive_checks(state: State, observed: State, settings: MonitorSettings) -> int:
     if state == "unknown":
         return 1 if observed == "up" else settings.fail_after
     return (

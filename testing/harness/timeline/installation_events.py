@@ -1,4 +1,4 @@
-"""Events that affect the whole installation. Each round has one.
+"""Defines events that affect the whole installation, such as restarts. Each test round runs one.
 
 To add an event, write a function and add it to `EVENTS`. If the event changes the expected results,
 record it in `InstallationLog`.
@@ -15,12 +15,12 @@ from harness.programs import Config
 from .controller import InstallationController
 
 InstallationEvent = Callable[[InstallationController, Random], None]
-# Ranges in seconds. A short downtime is well below `stale_after`, and a long one can contain a
-# whole outage.
-SHORT_DOWNTIME = (0.0, 3.0)
-LONG_DOWNTIME = (22.0, 28.0)
+# Downtimes are chosen at random from these ranges. A short downtime is well below a monitor's
+# `stale_after` setting, and a long downtime can contain a whole outage.
+SHORT_DOWNTIME_SECONDS = (0.0, 3.0)
+LONG_DOWNTIME_SECONDS = (22.0, 28.0)
 # An agent is considered offline after 30 seconds.
-DOWNTIME_NEAR_OFFLINE_TIMEOUT = (24.0, 40.0)
+NEAR_OFFLINE_TIMEOUT_SECONDS = (24.0, 40.0)
 
 
 def do_nothing(_controller: InstallationController, _rng: Random) -> None:
@@ -36,7 +36,7 @@ def restart_agent(
 
 def kill_all_agents(controller: InstallationController, rng: Random) -> None:
     with controller.agents_stopped(REGIONS, kill=True):
-        sleep(controller.pace.random_duration(rng, LONG_DOWNTIME))
+        sleep(controller.pace.random_duration(rng, LONG_DOWNTIME_SECONDS))
 
 
 def revoke_agent(controller: InstallationController, rng: Random) -> None:
@@ -62,9 +62,9 @@ def restart_control_plane(
 ) -> None:
     with controller.control_plane_stopped(kill):
         sleep(
-            controller.pace.random_duration(rng, LONG_DOWNTIME)
+            controller.pace.random_duration(rng, LONG_DOWNTIME_SECONDS)
             if is_long
-            else rng.uniform(*SHORT_DOWNTIME)
+            else rng.uniform(*SHORT_DOWNTIME_SECONDS)
         )
 
 
@@ -73,13 +73,13 @@ def restart_everything(controller: InstallationController, rng: Random) -> None:
         controller.agents_stopped(REGIONS, kill=False),
         controller.control_plane_stopped(kill=False),
     ):
-        sleep(controller.pace.random_duration(rng, LONG_DOWNTIME))
+        sleep(controller.pace.random_duration(rng, LONG_DOWNTIME_SECONDS))
 
 
 EVENTS: Mapping[str, InstallationEvent] = {
     "nothing": do_nothing,
-    "agent-restarted": partial(restart_agent, seconds=SHORT_DOWNTIME, kill=False),
-    "agent-killed": partial(restart_agent, seconds=DOWNTIME_NEAR_OFFLINE_TIMEOUT, kill=True),
+    "agent-restarted": partial(restart_agent, seconds=SHORT_DOWNTIME_SECONDS, kill=False),
+    "agent-killed": partial(restart_agent, seconds=NEAR_OFFLINE_TIMEOUT_SECONDS, kill=True),
     "all-agents-killed": kill_all_agents,
     "agent-revoked": revoke_agent,
     "agent-replaced-without-udp": partial(replace_agent, transport="websocket", drains=False),
@@ -93,8 +93,8 @@ EVENTS: Mapping[str, InstallationEvent] = {
     "control-plane-killed": partial(restart_control_plane, is_long=True, kill=True),
     "everything-stopped": restart_everything,
 }
-# Rounds with these events don't edit heartbeat monitors, because the ground truth can't model an
-# edit combined with a lost ping.
+# Rounds with these events don't edit heartbeat monitors, because the test can't predict the result
+# of an edit combined with a lost ping.
 CONTROL_PLANE_DOWNTIME_EVENTS = {
     name for name in EVENTS if name.startswith(("control-plane", "everything"))
 }

@@ -5,7 +5,7 @@ from math import ceil
 
 from harness.spans import Span, State, StateTrack
 
-from .limits import JOB_GRACE, JOB_INTERVAL
+from .limits import PING_GRACE_SECONDS, PING_INTERVAL_SECONDS
 from .log import InstallationLog, Interpretation, MonitorLog
 
 # The control plane may be running for this long before the test sees that it is ready.
@@ -55,9 +55,9 @@ def next_ping_deadline(log: MonitorLog, pinged_at: float, interpretation: Interp
     for revision in log.revisions[1:]:
         at = interpretation.effective_time(revision.api_call)
         interval = revision.settings.interval
-        if pinged_at < at < due_at + JOB_GRACE:
+        if pinged_at < at < due_at + PING_GRACE_SECONDS:
             due_at = max(pinged_at + interval, min(due_at, at + interval))
-    return due_at + JOB_GRACE
+    return due_at + PING_GRACE_SECONDS
 
 
 def downtime_grace_period(
@@ -65,11 +65,15 @@ def downtime_grace_period(
 ) -> Span:
     """Returns the period in which missed pings are ignored because the control plane was down.
 
-    The period ends at the job's next regular deadline in the early interpretation, and one full
-    interval and grace period after the restart in the late interpretation.
+    With `Interpretation.EARLY`, the period ends at the next regular ping deadline. With
+    `Interpretation.LATE`, it ends one ping interval plus the grace period after the restart.
     """
     if interpretation is Interpretation.LATE:
-        return Span(downtime.start, downtime.end + JOB_INTERVAL + JOB_GRACE)
+        return Span(downtime.start, downtime.end + PING_INTERVAL_SECONDS + PING_GRACE_SECONDS)
     last_ping_at = max((at for at in ping_times if at < downtime.end), default=downtime.start)
-    run_count = max(1, ceil((downtime.end - RESTART_MARGIN_SECONDS - last_ping_at) / JOB_INTERVAL))
-    return Span(downtime.start, last_ping_at + run_count * JOB_INTERVAL + JOB_GRACE)
+    run_count = max(
+        1, ceil((downtime.end - RESTART_MARGIN_SECONDS - last_ping_at) / PING_INTERVAL_SECONDS)
+    )
+    return Span(
+        downtime.start, last_ping_at + run_count * PING_INTERVAL_SECONDS + PING_GRACE_SECONDS
+    )

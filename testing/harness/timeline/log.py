@@ -7,13 +7,13 @@ from typing import Literal
 
 from harness.spans import Span, State
 
-from .limits import DEFAULT_STALE_INTERVALS, STALE_AFTER
+from .limits import DEFAULT_STALE_INTERVALS, STALE_AFTER_SECONDS
 
 
 class Interpretation(Enum):
-    """Resolves ambiguity in the log, such as the moment at which an API call took effect.
+    """Chooses the earliest or latest time for an uncertain event, such as an API call's effect.
 
-    The ground truth is computed for both extremes, and any value between them is accepted.
+    The expected results are computed for both choices, and any value between them is accepted.
     """
 
     EARLY = "early"
@@ -36,8 +36,8 @@ class MonitorSettings:
     warns_if_slow: bool = False
     is_job: bool = False
     enabled: bool = True
-    # `None` uses the product's default.
-    stale_after: float | None = STALE_AFTER
+    # If this is `None`, the monitor uses HyperVerge's default of three check intervals.
+    stale_after: float | None = STALE_AFTER_SECONDS
 
     @property
     def effective_stale_after(self) -> float:
@@ -53,7 +53,7 @@ class Revision:
 
 @dataclass(frozen=True)
 class Request:
-    """A check as the target saw it."""
+    """Records a check request that the target received, and the state that the target simulated."""
 
     at: float
     region: str
@@ -116,7 +116,7 @@ class MonitorLog:
 
 @dataclass
 class InstallationLog:
-    """The events of the installation during one round."""
+    """Records when the control plane and agents were stopped or changed during one test round."""
 
     # Control plane downtimes, each from the stop signal until it is ready again.
     downtimes: list[Span] = field(default_factory=list)

@@ -10,12 +10,12 @@ from uuid import UUID
 from harness.database import query
 from harness.installation import Installation
 from harness.limits import REQUEST_TIMEOUT
-from harness.responses import STATES, History
+from harness.responses import HISTORY_STATES, History
 from harness.spans import Span
 
 
 def enqueue(installation: Installation, name: str, span: Span) -> None:
-    """Inserts the email directly into the queue, because schedules only cover whole days."""
+    """Queues a report email with SQL, because scheduled reports can only cover whole days."""
     recipient = f"{name}@example.com"
     installation.api.create("report-schedules", {"name": name, "to": [recipient]})
     url = str(installation.settings["database.url"])
@@ -51,7 +51,7 @@ def read_rows(installation: Installation, name: str, span: Span) -> dict[str, Hi
             )
             return {
                 row["target"]: History(
-                    span, {state: float(row[f"{state}_seconds"]) for state in STATES}, None
+                    span, {state: float(row[f"{state}_seconds"]) for state in HISTORY_STATES}, None
                 )
                 for row in csv.DictReader(table.splitlines())
                 if row["monitor"].startswith(f"{name}-")

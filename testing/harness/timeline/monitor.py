@@ -1,4 +1,4 @@
-"""A monitor and its simulated target or cron job. Every action is recorded in its log."""
+"""Manages a monitor and its simulated target or cron job, and logs every action on them."""
 
 import threading
 import time
@@ -13,13 +13,13 @@ from harness.limits import REGIONS
 from harness.spans import Span
 
 from .check_truth import is_assigned
-from .limits import JOB_GRACE, JOB_INTERVAL, WARN_LATENCY
+from .limits import PING_GRACE_SECONDS, PING_INTERVAL_SECONDS, WARN_LATENCY
 from .log import LogEntry, MonitorLog, MonitorSettings, Revision, Suppression
 from .target import target_handler
 
 # The number of checks that each region must complete before a round starts.
-WARM_UP_CHECKS = 2
-SUPPRESSION_LEAD_SECONDS = 2.0
+WARM_UP_CHECK_COUNT = 2
+MIN_SUPPRESSION_LEAD_SECONDS = 2.0
 
 
 class Monitor:
@@ -30,7 +30,7 @@ class Monitor:
         self.log = MonitorLog()
         self.retired = threading.Event()
         self.team = TEAMS[zlib.crc32(settings.name.encode()) % len(TEAMS)]
-        body = {**api_fields(settings, self.team), "notify": ["hook", *team_channels(self.team)]}
+        body = {**to_api_fields(settings, self.team), "notify": ["hook", *team_channels(self.team)]}
         if settings.is_job:
             # Give each heartbeat monitor a unique target, so that their incidents aren't grouped.
             body["target"] = settings.name
@@ -58,13 +58,13 @@ class Monitor:
         checked_regions = [request.region for request in self.log.requests]
         regions = [region for region in REGIONS if is_assigned(region, self.settings)]
         return self.settings.is_job or all(
-            checked_regions.count(region) >= WARM_UP_CHECKS for region in regions
+            checked_regions.count(region) >= WARM_UP_CHECK_COUNT for region in regions
         )
 
     def edit(self, settings: MonitorSettings) -> None:
         """Sends the fields that differ. The caller holds `installation.edit_lock`."""
-        old_fields = api_fields(self.settings, self.team)
-        new_fields = api_fields(settings, self.team)
+        old_fields = to_api_fields(self.settings, self.team)
+        new_fields = to_api_fields(settings, self.team)
         changes = {
             name: value for name, value in new_fields.items() if value != old_fields.get(name)
         }
@@ -84,13 +84,13 @@ class Monitor:
         self.log.deleted = True
 
     def suppress(self, suppression: Suppression) -> None:
-        # A window can't start in the past, and on a busy machine the round may already have
-        # started.
-        earliest_start = time.time() + SUPPRESSION_LEAD_SECONDS
+        # A maintenance window can't start in the past, so postpone it if a busy machine has already
+        # missed the planned start.
+        earliest_start = time.time() + MIN_SUPPRESSION_LEAD_SECONDS
         label = suppression.label
         span = Span(
             max(suppression.span.start, earliest_start),
-            max(suppression.span.end, earliest_start + SUPPRESSION_LEAD_SECONDS),
+            max(suppression.span.end, earliest_start + MIN_SUPPRESSION_LEAD_SECONDS),
         )
         matchers = {"labels": dict([label])} if label else {"monitors": [self.settings.name]}
         body = {
@@ -109,12 +109,12 @@ class Monitor:
         self.log.suppressions.append(replace(suppression, span=span))
         self.log.entries.append(LogEntry(span, f"{suppression.kind} for {matchers}"))
 
-    def start_job(self, first_ping_gap: float) -> None:
-        """Sends a ping every `JOB_INTERVAL`, except during faults. Failed pings aren't retried."""
+    def start_heartbeat_pings(self, first_ping_interval: float) -> None:
+        """Simulates a cron job that pings regularly, except during faults, and never retries."""
         path = urlsplit(self.api.call("GET", f"monitors/{self.id}/heartbeat")["url"]).path
 
         def send_pings() -> None:
-            next_ping_at = time.time() + first_ping_gap
+            next_ping_at = time.time() + first_ping_interval
             while not (self.retired.is_set() or INTERRUPTED.is_set()):
                 start = time.time()
                 if not any(
@@ -122,7 +122,7 @@ class Monitor:
                 ) and self.api.responds_ok(path):
                     self.log.pings.append(Span(start, time.time()))
                 self.retired.wait(next_ping_at - time.time())
-                next_ping_at += JOB_INTERVAL
+                next_ping_at += PING_INTERVAL_SECONDS
 
         threading.Thread(target=send_pings, daemon=True).start()
 
@@ -136,7 +136,7 @@ class Monitor:
         self.retired.set()
 
 
-def api_fields(settings: MonitorSettings, team: str) -> dict[str, object]:
+def to_api_fields(settings: MonitorSettings, team: str) -> dict[str, object]:
     """Returns the monitor's API representation, without the target."""
     body: dict[str, object] = {
         "name": settings.name,
@@ -149,7 +149,7 @@ def api_fields(settings: MonitorSettings, team: str) -> dict[str, object]:
         return {
             **body,
             "kind": "heartbeat",
-            "heartbeat": {"grace": format_duration(JOB_GRACE)},
+            "heartbeat": {"grace": format_duration(PING_GRACE_SECONDS)},
             "policy": no_flap_detection,
         }
 

@@ -1,4 +1,4 @@
-"""User actions on a monitor before, during or after one of its outages.
+"""Simulates user actions on a monitor before, during or after one of its outages.
 
 To add an event, write a function and add it to `EVENTS`. `Monitor` records each action, so that the
 ground truth accounts for it.
@@ -14,7 +14,7 @@ from harness.clock import sleep
 from harness.limits import REGIONS
 from harness.spans import Span
 
-from .limits import JOB_INTERVAL, LONG_JOB_INTERVAL
+from .limits import LONG_PING_INTERVAL_SECONDS, PING_INTERVAL_SECONDS
 from .log import MonitorSettings, Suppression
 from .monitor import Monitor
 from .pace import Pace
@@ -24,7 +24,7 @@ PAUSE_SECONDS = (4.0, 9.0)
 
 @dataclass(frozen=True)
 class EventContext:
-    """A monitor, and the outage that an event belongs to."""
+    """Gives an event the monitor to change, and the outage that it is scheduled around."""
 
     monitor: Monitor
     outage: Span
@@ -120,12 +120,12 @@ def suppress(
     )
 
 
-def create_window_by_label(context: EventContext) -> None:
+def create_maintenance_window_by_label(context: EventContext) -> None:
     context.set_label("rack", context.monitor.original_name)
     suppress(context, "maintenance", "rack")
 
 
-create_window = partial(suppress, kind="maintenance")
+create_maintenance_window = partial(suppress, kind="maintenance")
 create_silence = partial(suppress, kind="silence")
 
 EVENTS: Mapping[str, MonitorEvent] = {
@@ -140,26 +140,26 @@ EVENTS: Mapping[str, MonitorEvent] = {
     "region-given": MonitorEvent(add_region, regions=2),
     "pause": MonitorEvent(pause_and_resume),
     "delete": MonitorEvent(delete, deletes_monitor=True),
-    "window": MonitorEvent(prepare=create_window),
-    "window-rename": MonitorEvent(rename, create_window),
+    "window": MonitorEvent(prepare=create_maintenance_window),
+    "window-rename": MonitorEvent(rename, create_maintenance_window),
     "window-label-lost": MonitorEvent(
-        lambda context: context.set_label("rack", "other"), create_window_by_label
+        lambda context: context.set_label("rack", "other"), create_maintenance_window_by_label
     ),
     "window-label-gained": MonitorEvent(
         lambda context: context.set_label("room", context.monitor.original_name),
-        partial(create_window, label="room"),
+        partial(create_maintenance_window, label="room"),
     ),
     "silence": MonitorEvent(prepare=create_silence),
     "silence-rename": MonitorEvent(rename, create_silence),
 }
 
 # Each of these events gets a dedicated heartbeat monitor.
-JOB_EVENTS: Mapping[str, MonitorEvent] = {
+HEARTBEAT_EVENTS: Mapping[str, MonitorEvent] = {
     "longer-job-interval": MonitorEvent(
-        lambda context: context.edit(lambda old: replace(old, interval=LONG_JOB_INTERVAL))
+        lambda context: context.edit(lambda old: replace(old, interval=LONG_PING_INTERVAL_SECONDS))
     ),
     "shorter-job-interval": MonitorEvent(
-        lambda context: context.edit(lambda old: replace(old, interval=JOB_INTERVAL))
+        lambda context: context.edit(lambda old: replace(old, interval=PING_INTERVAL_SECONDS))
     ),
 }
-ALL_EVENTS = {**EVENTS, **JOB_EVENTS}
+ALL_EVENTS = {**EVENTS, **HEARTBEAT_EVENTS}

@@ -1,10 +1,10 @@
-"""How often a run's monitors are checked, and how long its outages last."""
+"""Defines how often the timeline test checks its monitors, and how long its outages last."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
 from random import Random
 
-from .limits import COOLDOWN_SECONDS, STALE_AFTER
+from .limits import COOLDOWN_SECONDS, STALE_AFTER_SECONDS
 
 
 @dataclass(frozen=True)
@@ -14,9 +14,9 @@ class Pace:
     interval: float
     # The interval of the monitors that get short faults.
     short_fault_interval: float
-    # Multiplies the planned durations, which are specified for the fast pace.
+    # Planned durations are written for `FAST_PACE`, and are multiplied by this factor.
     time_scale: float
-    # `None` uses the product's default.
+    # If this is `None`, monitors use HyperVerge's default of three check intervals.
     stale_after: float | None
     # The wait after a round's last outage, so that all regions see the recovery.
     cooldown: float
@@ -29,7 +29,7 @@ FAST_PACE = Pace(
     interval=2,
     short_fault_interval=1,
     time_scale=1,
-    stale_after=STALE_AFTER,
+    stale_after=STALE_AFTER_SECONDS,
     cooldown=COOLDOWN_SECONDS,
 )
 # Uses the product's default interval, at which alert timing depends on confirmation checks.

@@ -10,16 +10,17 @@ from harness.installation import Installation
 from harness.responses import Notification
 from harness.spans import Span
 
-from .limits import POLL_INTERVAL
+from .limits import POLL_INTERVAL_SECONDS
 from .log import Fault, InstallationLog, MonitorSettings
 from .monitor import Monitor
 
-# High enough to be detected reliably before the fault ends.
+# These failure rates are high enough to be detected reliably before the fault ends.
 FAILURE_RATES = (1 / 3, 0.5, 0.8)
 FAULT_SECONDS = 50.0
 # Failures are random, so history isn't checked this close to the fault's start or end.
-EDGE_MARGIN_SECONDS = 12.0
-# A check at the start or end of the range may fall on either side of it, in each region.
+FAULT_BOUNDARY_MARGIN_SECONDS = 12.0
+# Each of the three regions may have one check at each end of the queried period that only one of
+# the target and the control plane counts.
 CHECK_COUNT_TOLERANCE = 6
 
 
@@ -48,7 +49,7 @@ def verify_and_retire(outage: PartialOutage, log: InstallationLog, seconds: floa
     """Polls until the results are correct or `seconds` have passed, then retires the monitor."""
     deadline = time.monotonic() + seconds
     while (problems := find_problems(outage, log)) and time.monotonic() < deadline:
-        sleep(POLL_INTERVAL)
+        sleep(POLL_INTERVAL_SECONDS)
     outage.monitor.retire()
     return [
         f"{outage.monitor.original_name}, {outage.fault.failure_rate:.0%} failing: {problem}"
@@ -62,7 +63,7 @@ def find_problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
     problems = []
     # If an agent stopped, there may be too few checks to detect a failure rate.
     if not log.agent_stops and not log.revocations:
-        inner_span = span.widened(-EDGE_MARGIN_SECONDS)
+        inner_span = span.widened(-FAULT_BOUNDARY_MARGIN_SECONDS)
         if up_seconds := monitor.api.history(monitor.id, inner_span).seconds["up"]:
             problems.append(f"history has {up_seconds:.1f} s up")
         problems += check_failure_counts(monitor, inner_span)
@@ -88,13 +89,16 @@ def monitor_notifications(
         received_notifications, key=lambda notification: notification.arrived_at
     ):
         if notification.monitor == monitor_id or name in notification.members:
-            has_joined = (
+            has_joined_group = (
                 notification.group
                 and notification.type == "incident.widened"
                 and notification.incident not in seen_incidents
             )
             matches.append(
-                (notification.arrived_at, "incident.opened" if has_joined else notification.type)
+                (
+                    notification.arrived_at,
+                    "incident.opened" if has_joined_group else notification.type,
+                )
             )
             seen_incidents.add(notification.incident)
     return matches

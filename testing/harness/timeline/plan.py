@@ -14,12 +14,12 @@ from harness.spans import Span
 
 from .installation_events import CONTROL_PLANE_DOWNTIME_EVENTS
 from .limits import (
-    DEFAULT_TIMEOUT,
-    JOB_GRACE,
-    JOB_INTERVAL,
-    LONG_JOB_INTERVAL,
+    DEFAULT_CHECK_TIMEOUT_SECONDS,
+    LONG_PING_INTERVAL_SECONDS,
     MAX_LOCAL_OUTAGES_PER_REGION,
     OUTAGES_PER_ROUND,
+    PING_GRACE_SECONDS,
+    PING_INTERVAL_SECONDS,
 )
 from .log import Fault, MonitorSettings
 from .monitor_events import EVENTS
@@ -29,15 +29,15 @@ FAULT_WEIGHTS = {"all-regions": 10, "quorum": 4, "below-quorum": 2, "slow": 2}
 QUORUM_CHOICES: Sequence[int | Literal["majority", "all"]] = ("majority",) * 6 + (2, "all")
 FIRST_FAULT_START_RANGE = (5.0, 13.0)
 FAULT_SECONDS = (8.0, 14.0)
-# Shorter than the 5 s group wait.
+# Short faults end within the 5 s that the control plane waits to group alerts.
 SHORT_FAULT_SECONDS = (3.5, 4.5)
-# Longer than `stale_after`, so that an incident can resolve even if an agent is offline.
+# This exceeds `stale_after`, so that an incident can resolve even if an agent is offline.
 SECONDS_BETWEEN_FAULTS = (14.0, 17.0)
 # Short faults need a 1 s check interval. That doubles the load, so only a few monitors use it.
 FAST_MONITOR_FRACTION = 0.15
-EARLIEST_INSTALLATION_EVENT = 8.0
-JOB_STOP_TIME_RANGE = (4.0, 16.0)
-JOB_STOP_SECONDS = 2 * JOB_INTERVAL
+EARLIEST_INSTALLATION_EVENT_SECONDS = 8.0
+PING_OUTAGE_START_RANGE = (4.0, 16.0)
+PING_OUTAGE_SECONDS = 2 * PING_INTERVAL_SECONDS
 
 
 @dataclass(frozen=True)
@@ -54,8 +54,8 @@ class MonitorPlan:
     settings: MonitorSettings
     faults: Sequence[Fault]
     scheduled_events: Sequence[ScheduledEvent] = ()
-    # Seconds between a job's first two pings.
-    first_ping_gap: float = JOB_INTERVAL
+    # The seconds between the first two pings to a heartbeat monitor.
+    first_ping_interval: float = PING_INTERVAL_SECONDS
 
 
 @dataclass(frozen=True)
@@ -68,12 +68,12 @@ class RoundPlan:
     pace: Pace = FAST_PACE
 
     def rng(self, purpose: str) -> Random:
-        """Returns a generator for one purpose, so that thread order can't affect the results."""
+        """Returns a separate random generator per purpose, so that thread order doesn't matter."""
         return Random(f"{self.seed} {self.number} {purpose}")
 
 
 class LocalOutageBudget:
-    """Limits region-specific outages per round, so that the control plane keeps trusting each agent."""
+    """Limits region-specific outages, so that the control plane doesn't blame an agent for them."""
 
     def __init__(self, has_fourth_region: bool) -> None:
         self._max_local_regions = 2 if has_fourth_region else 1
@@ -115,11 +115,11 @@ def generate_rounds(
             events = rng.sample(monitor_events, min(fault_count, len(monitor_events)))
             monitors.append(random_monitor_plan(rng, name, fault_count, events, budget, pace))
 
-        monitors += random_job_plans(
+        monitors += random_heartbeat_plans(
             rng, f"r{number}", has_edits=event not in CONTROL_PLANE_DOWNTIME_EVENTS
         )
         # Start early enough that a long event ends at about the same time as the last fault.
-        event_at = EARLIEST_INSTALLATION_EVENT + rng.uniform(
+        event_at = EARLIEST_INSTALLATION_EVENT_SECONDS + rng.uniform(
             0, SECONDS_BETWEEN_FAULTS[1] * (per_monitor - 1)
         )
         rounds.append(RoundPlan(seed, number, event, event_at * pace.time_scale, monitors, pace))
@@ -156,7 +156,7 @@ def random_monitor_plan(
 
     interval = pace.short_fault_interval if is_fast else pace.interval
     is_slow = any(fault.kind == "slow" for fault in faults)
-    timeout = min(interval, DEFAULT_TIMEOUT)
+    timeout = min(interval, DEFAULT_CHECK_TIMEOUT_SECONDS)
     settings = MonitorSettings(
         name,
         {"team": "shop"},
@@ -165,9 +165,11 @@ def random_monitor_plan(
         warns_if_slow=is_slow,
         stale_after=pace.stale_after,
     )
-    lists_regions = len(regions) < len(REGIONS) or rng.random() < 0.25
+    has_explicit_regions = len(regions) < len(REGIONS) or rng.random() < 0.25
     settings = replace(
-        settings, regions=regions if lists_regions else ("*",), quorum=rng.choice(QUORUM_CHOICES)
+        settings,
+        regions=regions if has_explicit_regions else ("*",),
+        quorum=rng.choice(QUORUM_CHOICES),
     )
     events = sorted(events, key=lambda event: EVENTS[event].deletes_monitor)
     scheduled_events = [
@@ -203,28 +205,34 @@ def random_event_time(rng: Random, outage: Span, pace: Pace) -> float:
     )
 
 
-def random_job_plans(rng: Random, prefix: str, has_edits: bool) -> list[MonitorPlan]:
-    def job_settings(name: str, interval: float = JOB_INTERVAL) -> MonitorSettings:
+def random_heartbeat_plans(rng: Random, prefix: str, has_edits: bool) -> list[MonitorPlan]:
+    def heartbeat_settings(name: str, interval: float = PING_INTERVAL_SECONDS) -> MonitorSettings:
         return MonitorSettings(f"{prefix}-job-{name}", interval=interval, is_job=True)
 
-    stop_time = rng.uniform(*JOB_STOP_TIME_RANGE)
-    gap = Span(stop_time, stop_time + JOB_STOP_SECONDS)
+    stop_time = rng.uniform(*PING_OUTAGE_START_RANGE)
+    ping_outage = Span(stop_time, stop_time + PING_OUTAGE_SECONDS)
     # Edit the monitor just after the stopped job has missed its deadline.
-    edit_at = stop_time + JOB_INTERVAL + JOB_GRACE + 1
-    edited_job_plans = [
+    edit_at = stop_time + PING_INTERVAL_SECONDS + PING_GRACE_SECONDS + 1
+    edited_heartbeat_plans = [
         MonitorPlan(
-            job_settings(name, interval),
-            [Fault("job-stops", gap, "down")],
-            [ScheduledEvent(f"{name}-job-interval", edit_at, gap)],
+            heartbeat_settings(name, interval),
+            [Fault("job-stops", ping_outage, "down")],
+            [ScheduledEvent(f"{name}-job-interval", edit_at, ping_outage)],
         )
-        for name, interval in (("longer", JOB_INTERVAL), ("shorter", LONG_JOB_INTERVAL))
+        for name, interval in (
+            ("longer", PING_INTERVAL_SECONDS),
+            ("shorter", LONG_PING_INTERVAL_SECONDS),
+        )
     ]
     return [
-        *(edited_job_plans if has_edits else []),
-        MonitorPlan(job_settings("punctual"), []),
-        MonitorPlan(job_settings("punctual-too"), [], first_ping_gap=JOB_INTERVAL / 2),
-        MonitorPlan(job_settings("stops"), [Fault("job-stops", gap, "down")]),
+        *(edited_heartbeat_plans if has_edits else []),
+        MonitorPlan(heartbeat_settings("punctual"), []),
         MonitorPlan(
-            job_settings("never-reports"), [Fault("job-never-reports", Span(-inf, inf), "down")]
+            heartbeat_settings("punctual-too"), [], first_ping_interval=PING_INTERVAL_SECONDS / 2
+        ),
+        MonitorPlan(heartbeat_settings("stops"), [Fault("job-stops", ping_outage, "down")]),
+        MonitorPlan(
+            heartbeat_settings("never-reports"),
+            [Fault("job-never-reports", Span(-inf, inf), "down")],
         ),
     ]

@@ -1,4 +1,4 @@
-"""Runs one round on an installation, and polls the product until its results are correct."""
+"""Runs one round of simulated outages, then polls the API until it reports the expected results."""
 
 import functools
 import time
@@ -11,14 +11,21 @@ from harness.alerting import AlertReceivers
 from harness.clock import sleep, sleep_until, wait_for
 from harness.installation import Installation
 from harness.limits import START_TIMEOUT
-from harness.responses import History, Incident, Observations, PageView, ReportedMonitor, StatusPage
+from harness.responses import (
+    History,
+    Incident,
+    Observations,
+    StatusPage,
+    StatusPageObservation,
+    UptimeReportRow,
+)
 from harness.spans import Span
 
 from . import checks, installation_events, mailed_report, monitor_events, partial
 from .checks import alerts
 from .controller import InstallationController
-from .limits import POLL_INTERVAL
-from .monitor import WARM_UP_CHECKS, Monitor
+from .limits import POLL_INTERVAL_SECONDS
+from .monitor import WARM_UP_CHECK_COUNT, Monitor
 from .plan import MonitorPlan, RoundPlan
 from .truth import GroundTruth
 
@@ -56,16 +63,16 @@ class Round:
         self.comparisons: dict[Monitor, MonitorComparison] = {}
         self.final_history: dict[Monitor, list[History]] = {}
         self.partial_outage: partial.PartialOutage | None = None
-        self.partial_problems: list[str] = []
+        self.partial_outage_problems: list[str] = []
 
     def run(self) -> None:
         self.create_monitors([plan for plan in self.plan.monitors if not plan.settings.is_job])
         partial_outage_monitor = partial.create_monitor(self.installation, f"{self.prefix}-partial")
-        warm_up = START_TIMEOUT + WARM_UP_CHECKS * self.plan.pace.interval
+        warm_up_timeout = START_TIMEOUT + WARM_UP_CHECK_COUNT * self.plan.pace.interval
         wait_for(
             "the first checks",
             lambda: all(monitor.is_warmed_up() for monitor in self.monitors),
-            warm_up,
+            warm_up_timeout,
         )
 
         # Create heartbeat monitors last, so that the round starts before their first deadline.
@@ -137,7 +144,7 @@ class Round:
             self.page_ids.append(self.api.create("status-pages", body))
 
     def prepare(self, start: float) -> list[tuple[float, Callable[[], None]]]:
-        """Schedules the faults, starts the jobs, and returns the (time, action) pairs to run."""
+        """Schedules the faults, starts the pings, and returns the (time, action) pairs to run."""
         installation_event = functools.partial(
             installation_events.EVENTS[self.plan.event],
             self.controller,
@@ -151,7 +158,7 @@ class Round:
                 replace(fault, span=fault.span.shifted(start)) for fault in plan.faults
             ]
             if plan.settings.is_job:
-                monitor.start_job(plan.first_ping_gap)
+                monitor.start_heartbeat_pings(plan.first_ping_interval)
 
         for monitor, plan in self.monitors.items():
             for scheduled_event in plan.scheduled_events:
@@ -169,7 +176,7 @@ class Round:
         self.poll_until_correct(list(self.monitors), seconds)
         if self.partial_outage:
             sleep_until(self.partial_outage.fault.span.end)
-            self.partial_problems = partial.verify_and_retire(
+            self.partial_outage_problems = partial.verify_and_retire(
                 self.partial_outage, self.log, seconds
             )
         for page in self.page_ids:
@@ -227,14 +234,14 @@ class Round:
             monitors = [monitor for monitor in monitors if self.comparisons[monitor].problems]
             if not monitors or time.monotonic() > deadline:
                 return
-            sleep(POLL_INTERVAL)
+            sleep(POLL_INTERVAL_SECONDS)
 
     def compare(
         self,
         monitor: Monitor,
         all_incidents: Sequence[Incident],
         page: StatusPage | None,
-        report_data: tuple[ReportedMonitor | None, str | None, History | None],
+        report_data: tuple[UptimeReportRow | None, str | None, History | None],
     ) -> MonitorComparison:
         truth = GroundTruth(
             monitor.log, self.log, self.span, self.installation.servers.stalls, time.time()
@@ -265,7 +272,7 @@ class Round:
         view = None
         if page is not None:
             lifetime = Span(monitor.log.revisions[0].api_call.start - 1, page.at)
-            view = PageView(
+            view = StatusPageObservation(
                 page,
                 page.parts[monitor.original_name],
                 self.api.history(monitor.id, lifetime) if monitor_exists else None,

@@ -8,7 +8,7 @@ from random import Random
 from harness.http_servers import Handler
 from harness.spans import State
 
-from .limits import SLOW_RESPONSE_TIME
+from .limits import SLOW_RESPONSE_SECONDS
 from .log import MonitorLog, Request
 
 
@@ -28,7 +28,7 @@ def target_handler(log: MonitorLog) -> Handler:
                 state = fault.state
         log.requests.append(Request(now, region, state))
         if state == "degraded":
-            await asyncio.sleep(SLOW_RESPONSE_TIME)
+            await asyncio.sleep(SLOW_RESPONSE_SECONDS)
         return 500 if state == "down" else 200
 
     return handle

@@ -1,4 +1,4 @@
-"""Unit tests for the ground truth calculation."""
+"""Tests how the timeline test computes its expected results from the targets' request logs."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -13,7 +13,7 @@ from .truth import GroundTruth
 
 STATE_BY_SYMBOL: Mapping[str, State] = {".": "up", "s": "degraded", "x": "down"}
 SETTINGS = MonitorSettings("shop", {"rack": "a"}, interval=1)
-JOB_SETTINGS = replace(SETTINGS, is_job=True, interval=12)
+HEARTBEAT_SETTINGS = replace(SETTINGS, is_job=True, interval=12)
 
 
 def log_from_pattern(settings: MonitorSettings = SETTINGS, **regions: str) -> MonitorLog:
@@ -108,7 +108,7 @@ class HttpMonitors(TestCase):
 
 class PartialOutages(TestCase):
     def test_group_notifications_apply_to_listed_members(self) -> None:
-        def message(at: float, kind: str, *members: str) -> Notification:
+        def build_notification(at: float, kind: str, *members: str) -> Notification:
             return Notification(
                 at,
                 kind,
@@ -124,10 +124,10 @@ class PartialOutages(TestCase):
             )
 
         notifications = [
-            message(1, "incident.opened", "other"),
-            message(2, "incident.widened", "other", "shop"),
-            message(3, "incident.widened", "other", "shop"),
-            message(4, "incident.resolved", "other", "shop"),
+            build_notification(1, "incident.opened", "other"),
+            build_notification(2, "incident.widened", "other", "shop"),
+            build_notification(3, "incident.widened", "other", "shop"),
+            build_notification(4, "incident.resolved", "other", "shop"),
         ]
         expected = [(2, "incident.opened"), (3, "incident.widened"), (4, "incident.resolved")]
         self.assertEqual(monitor_notifications("id", "shop", notifications), expected)
@@ -135,14 +135,14 @@ class PartialOutages(TestCase):
 
 class HeartbeatMonitors(TestCase):
     def test_job_without_pings_is_never_up(self) -> None:
-        log = log_from_pattern(JOB_SETTINGS)
+        log = log_from_pattern(HEARTBEAT_SETTINGS)
         self.assertEqual(
             (seconds_in_state("up", log, 20), seconds_in_state("down", log, 20)),
             (Bounds(0, 0), Bounds(4, 4)),
         )
 
     def test_missed_pings_are_ignored_during_control_plane_downtime(self) -> None:
-        log = log_from_pattern(JOB_SETTINGS)
+        log = log_from_pattern(HEARTBEAT_SETTINGS)
         log.pings += [Span(1, 1), Span(37, 37)]
         self.assertEqual(seconds_in_state("down", log, 40), Bounds(20, 20))
         self.assertEqual(
@@ -152,9 +152,9 @@ class HeartbeatMonitors(TestCase):
 
     def test_edit_moves_only_a_deadline_that_has_not_passed(self) -> None:
         for edited_at, down_seconds in ((10, 0), (20, 23)):
-            log = log_from_pattern(JOB_SETTINGS)
+            log = log_from_pattern(HEARTBEAT_SETTINGS)
             log.pings.append(Span(1, 1))
             log.revisions.append(
-                Revision(Span(edited_at, edited_at), replace(JOB_SETTINGS, interval=3600))
+                Revision(Span(edited_at, edited_at), replace(HEARTBEAT_SETTINGS, interval=3600))
             )
             self.assertEqual(seconds_in_state("down", log, 40), Bounds(down_seconds, down_seconds))

@@ -1,4 +1,4 @@
-"""The history and outages that the product must report for one monitor in one round."""
+"""Computes the history and outages that HyperVerge must report for one monitor in one round."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -7,16 +7,16 @@ from itertools import pairwise
 from harness.spans import Bounds, Span, State, StateTrack, split_span
 
 from . import check_truth, job_truth
-from .limits import JOB_TOLERANCE_INTERVAL, TOLERANCE_INTERVALS
+from .limits import HEARTBEAT_TOLERANCE_STEP_SECONDS, TOLERANCE_INTERVALS
 from .log import InstallationLog, Interpretation, MonitorLog
 
 # The time that a result may need to reach the control plane and open an incident.
-DELIVERY_DELAY = 3.0
+RESULT_DELIVERY_SECONDS = 3.0
 
 
 @dataclass(frozen=True)
 class Outage:
-    """A period in which the monitor was down, in at least one interpretation of the log."""
+    """A period in which the monitor was down according to at least one `Interpretation`."""
 
     span: Span
     length: Bounds
@@ -41,7 +41,7 @@ class GroundTruth:
         self.span = span
         self.is_job = log.revisions[0].settings.is_job
         self.interval = (
-            JOB_TOLERANCE_INTERVAL
+            HEARTBEAT_TOLERANCE_STEP_SECONDS
             if self.is_job
             else max(revision.settings.interval for revision in log.revisions)
         )
@@ -58,7 +58,7 @@ class GroundTruth:
         self.outages = self.find_outages()
 
     def sections(self) -> list[Span]:
-        """Splits the round between faults, so that the errors of two outages can't cancel out."""
+        """Splits the round into one period per fault, so that timing errors can't cancel out."""
         return split_span(
             self.span,
             (
@@ -91,7 +91,7 @@ class GroundTruth:
             ),
         ]
 
-    def suppressed_during(self, span: Span) -> set[bool]:
+    def suppression_states_during(self, span: Span) -> set[bool]:
         """Returns the values of `is_suppressed` during `span`: `{True}`, `{False}` or both."""
         return {
             self.is_suppressed(segment.start, interpretation, ("maintenance", "silence"))
@@ -113,26 +113,26 @@ class GroundTruth:
         )
 
     def find_outages(self) -> list[Outage]:
-        def any_down(at: float) -> State:
+        def down_if_any_track_is_down(at: float) -> State:
             return "down" if any(track.at(at) == "down" for track in self.verdicts) else "up"
 
         possibly_down = StateTrack.sampled(
-            (at for track in self.verdicts for at in track.times), any_down
+            (at for track in self.verdicts for at in track.times), down_if_any_track_is_down
         )
         outages: list[Outage] = []
         for span in possibly_down.spans("down", self.span):
             down_spans = [track.spans("down", span) for track in self.verdicts]
             lengths = [sum(segment.length for segment in segments) for segments in down_spans]
             # If the previous outage had no clear end, its incident may still be open.
-            starts_clearly = not outages or self.ends_clearly(outages[-1].span)
+            has_clear_start = not outages or self.has_clear_end(outages[-1].span)
             is_contiguous = all(len(segments) == 1 for segments in down_spans)
             has_clear_bounds = (
-                starts_clearly
+                has_clear_start
                 and is_contiguous
-                and self.ends_clearly(span)
+                and self.has_clear_end(span)
                 and not self.results_may_be_lost(span)
             )
-            requires_incident = min(lengths) >= self.detection_time(
+            requires_incident = min(lengths) >= self.max_detection_seconds(
                 span
             ) and not self.results_may_be_lost(span)
             outages.append(
@@ -142,7 +142,7 @@ class GroundTruth:
             )
         return outages
 
-    def ends_clearly(self, outage: Span) -> bool:
+    def has_clear_end(self, outage: Span) -> bool:
         if outage.end >= self.span.end:
             return False
         if all(track.at(outage.end) == "none" for track in self.verdicts):
@@ -170,18 +170,22 @@ class GroundTruth:
     def results_may_be_lost(self, outage: Span) -> bool:
         """Whether the monitor may have been deleted before the results of the outage arrived."""
         deleted_at = self.log.revisions[-1].api_call.end
-        notification_deadline = min(outage.end + self.tolerance + DELIVERY_DELAY, deleted_at)
+        notification_deadline = min(
+            outage.end + self.tolerance + RESULT_DELIVERY_SECONDS, deleted_at
+        )
         return self.log.deleted and any(
             downtime.start < notification_deadline for downtime in self.installation.downtimes
         )
 
-    def detection_time(self, outage: Span) -> float:
+    def max_detection_seconds(self, outage: Span) -> float:
         if self.is_job:
-            return DELIVERY_DELAY + self.stalled_seconds
+            return RESULT_DELIVERY_SECONDS + self.stalled_seconds
         confirmation_seconds = (
             max(revision.settings.fail_after for revision in self.log.revisions) * self.interval
         )
         is_cut_short = self.verdicts[0].at(outage.end) != "up"
         return (
-            confirmation_seconds + (DELIVERY_DELAY if is_cut_short else 1.0) + self.stalled_seconds
+            confirmation_seconds
+            + (RESULT_DELIVERY_SECONDS if is_cut_short else 1.0)
+            + self.stalled_seconds
         )

@@ -121,12 +121,13 @@ def append(path: Path, text: str) -> None:
 
 
 class Packages:
-    """A released package, the current package, and faulty successors."""
+    """Defines the test packages: the released version, the current one, and broken later ones."""
 
     def __init__(self, released_source: Path, released_bin_dir: Path, bin_dir: Path) -> None:
         self.old = Package.from_source(released_source, released_bin_dir)
         self.new = Package.from_source(REPO_ROOT, bin_dir)
-        # The old agent rejects this default configuration, so a rollback must restore that too.
+        # The old agent rejects this package's configuration file, so a rollback must also restore
+        # the old file.
         self.crashing = replace(
             self.new, version="90.0.0", binary=Path("/bin/false"), extra_config="[unknown]\nkey = 1"
         )

@@ -1,4 +1,4 @@
-"""Runs the Ansible playbook over SSH on three hosts, while a monitored service is down."""
+"""Tests the Ansible playbook over SSH on three hosts, while a monitored service is down."""
 
 import subprocess
 from collections import Counter
@@ -9,21 +9,27 @@ from harness.clock import wait_for
 from harness.hosts.host import REPO_ROOT, TIMEOUT_SECONDS, Host, new_host, require, run
 
 from .packages import Package, Packages
-from .site import Site, agent_pid, identity_and_config, new_site, running_version
+from .site import (
+    PackageSite,
+    agent_pid,
+    key_and_config_checksums,
+    running_version,
+    start_package_site,
+)
 
 REGIONS = ("east", "west", "south")
-CANARY_SECONDS = 20
+CANARY_OBSERVATION_SECONDS = 20
 PLAYBOOK_TIMEOUT_SECONDS = 900
 
 
 class Fleet:
-    """Three hosts, of which the first is the canary, and the target that they check."""
+    """Manages three agent hosts and the HTTP server that they check. The first is the canary."""
 
-    def __init__(self, site: Site, hosts: list[Host]) -> None:
+    def __init__(self, site: PackageSite, hosts: list[Host]) -> None:
         self.site = site
         self.hosts = hosts
         self.inventory = site.installation.directory / "inventory.ini"
-        # The target's log, as `monitor/region/slot`.
+        # The `monitor/region/slot` header of each check that the target has received.
         self.checks: list[str] = []
         self.failing_monitors: set[str] = set()
         self.rejected_user_agent: str | None = None
@@ -52,7 +58,7 @@ class Fleet:
             f"ansible_ssh_private_key_file={key}",
             "ansible_ssh_common_args=-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null",
             f"hyperverge_allow={self.hosts[0].gateway}",
-            f"hyperverge_canary_seconds={CANARY_SECONDS}",
+            f"hyperverge_canary_seconds={CANARY_OBSERVATION_SECONDS}",
         ]
         self.inventory.write_text("\n".join(lines))
 
@@ -134,10 +140,10 @@ class Fleet:
 def check(packages: Packages) -> None:
     with ExitStack() as stack:
         hosts = [stack.enter_context(new_host(f"upgrade-{region}")) for region in REGIONS]
-        site = stack.enter_context(new_site(hosts[0], "deb"))
+        site = stack.enter_context(start_package_site(hosts[0], "deb"))
         fleet = Fleet(site, hosts)
         fleet.install(packages.old)
-        identities = list(map(identity_and_config, hosts))
+        identities = list(map(key_and_config_checksums, hosts))
         fleet.start_outage()
 
         fleet.check_stops_at_canary(packages.crashing, "Rolled back to")
@@ -153,7 +159,9 @@ def check(packages: Packages) -> None:
         fleet.require_version(packages.old)
         fleet.run_playbook()
         fleet.require_version(packages.new)
-        require("keys and settings are kept", list(map(identity_and_config, hosts)) == identities)
+        require(
+            "keys and settings are kept", list(map(key_and_config_checksums, hosts)) == identities
+        )
         output = fleet.run_playbook()
         require("a second run changes nothing", output.count("changed=0") == len(hosts), output)
         fleet.end_outage()

@@ -1,4 +1,4 @@
-"""Installs, upgrades, rolls back and removes the agent on one host, with apt or rpm."""
+"""Tests installing, upgrading, rolling back and removing the agent on one host, with apt or rpm."""
 
 from harness.clock import wait_for
 from harness.hosts.host import TIMEOUT_SECONDS, Host, new_host, require
@@ -9,9 +9,15 @@ from harness.hosts.install_command import (
 )
 
 from .packages import Package, Packages
-from .site import Site, agent_pid, identity_and_config, new_site, running_version
+from .site import (
+    PackageSite,
+    agent_pid,
+    key_and_config_checksums,
+    running_version,
+    start_package_site,
+)
 
-# These print the package manager's view of the host, including any modified files.
+# These commands print the state of the installed packages, including any modified agent files.
 PACKAGE_STATE_COMMANDS = {
     "deb": "dpkg --list | sha256sum; dpkg --audit; dpkg --verify hyperverge-agent",
     "rpm": "rpm --query --all | sort; rpm --verify hyperverge-agent",
@@ -20,18 +26,18 @@ REMOVE_COMMANDS = {"deb": "apt-get purge --yes", "rpm": "rpm --erase"}
 
 
 class UpgradeChecks:
-    def __init__(self, site: Site, host: Host, packages: Packages) -> None:
+    def __init__(self, site: PackageSite, host: Host, packages: Packages) -> None:
         self.site = site
         self.host = host
         self.packages = packages
-        # Like a saved command, this is reused for every later package.
+        # Generate the upgrade command once and reuse it, like a user who saved it in a script.
         self.command = site.upgrade_command()
 
-    def state(self) -> list[str]:
+    def snapshot_host(self) -> list[str]:
         package_command = PACKAGE_STATE_COMMANDS[self.site.kind]
         return [
             running_version(self.host),
-            identity_and_config(self.host),
+            key_and_config_checksums(self.host),
             self.host.shell(
                 "systemctl is-enabled hyperverge-agent; systemctl cat hyperverge-agent"
             ),
@@ -39,11 +45,11 @@ class UpgradeChecks:
         ]
 
     def require_state(self, description: str, expected: list[str]) -> None:
-        actual = self.state()
+        actual = self.snapshot_host()
         require(f"{self.site.kind}: {description}", actual == expected, f"{expected}\n{actual}")
 
-    def check_failure(self, package: Package, expected_error: str) -> None:
-        before = self.state()
+    def check_failed_upgrade(self, package: Package, expected_error: str) -> None:
+        before = self.snapshot_host()
         self.site.serve(package)
         output = self.host.shell(self.command, code=1)
         require(output.splitlines()[-1], expected_error in output, output)
@@ -65,7 +71,7 @@ class UpgradeChecks:
         )
 
     def check_interruptions(self) -> None:
-        before = self.state()
+        before = self.snapshot_host()
         self.site.serve(self.packages.offline)
         self.interrupt_upgrade("HUP")
         self.require_state("closing the terminal rolls back", before)
@@ -76,13 +82,13 @@ class UpgradeChecks:
         self.require_state("the next run rolls back a killed upgrade", before)
 
     def check_upgrade(self) -> None:
-        before = identity_and_config(self.host)
+        before = key_and_config_checksums(self.host)
         self.site.serve(self.packages.new)
         self.packages.crashing.build(self.site.kind, self.site.packages_dir)
         version = self.packages.new.version
         output = self.host.shell(f"{self.command} --version {version}", user="operator")
         require("an upgrade works through sudo", running_version(self.host) == version, output)
-        require("the key and configuration are kept", identity_and_config(self.host) == before)
+        require("the key and configuration are kept", key_and_config_checksums(self.host) == before)
 
         pid = agent_pid(self.host)
         for package in (self.packages.new, self.packages.old):
@@ -96,10 +102,10 @@ class UpgradeChecks:
         require("an unknown setting prevents a rollback", "nothing was changed" in output, output)
 
         self.host.shell("sed -i 's/^newer_setting/#&/' /etc/hyperverge/agent.toml")
-        before = identity_and_config(self.host)
+        before = key_and_config_checksums(self.host)
         output = self.host.shell(f"{self.command} --rollback")
         require(output, running_version(self.host) == self.packages.old.version)
-        require("later edits are kept", identity_and_config(self.host) == before)
+        require("later edits are kept", key_and_config_checksums(self.host) == before)
         output = self.host.shell(f"{self.command} --rollback", code=1)
         require("a second rollback fails", "no saved version" in output, output)
 
@@ -113,7 +119,7 @@ class UpgradeChecks:
         require("the package is removed", files == kept and agent_pid(self.host) == "0", files)
 
 
-def install_old_agent(site: Site, host: Host, packages: Packages) -> None:
+def install_old_agent(site: PackageSite, host: Host, packages: Packages) -> None:
     site.serve(packages.old)
     command = create_install_command(site.api, "east")
     if site.kind == "rpm":
@@ -129,23 +135,24 @@ def install_old_agent(site: Site, host: Host, packages: Packages) -> None:
 
 
 def check(kind: str, packages: Packages) -> None:
-    with new_host(f"upgrade-{kind}") as host, new_site(host, kind) as site:
+    with new_host(f"upgrade-{kind}") as host, start_package_site(host, kind) as site:
         install_old_agent(site, host, packages)
         checks = UpgradeChecks(site, host, packages)
         # Package managers treat default and edited configuration files differently, so test both.
-        checks.check_failure(packages.crashing, "Rolled back")
+        checks.check_failed_upgrade(packages.crashing, "Rolled back")
         host.shell(f"hyperverge-agent allow {host.gateway}")
-        # Being online is not enough while the agent has yet to run a check.
-        checks.check_failure(packages.crashing_later, "the agent exited. Rolled back")
+        # This agent connects, and crashes 40 s later. No monitor exists yet, so the upgrade must
+        # keep watching the agent instead of succeeding as soon as it is online.
+        checks.check_failed_upgrade(packages.crashing_later, "the agent exited. Rolled back")
         target = f"http://{site.installation.address}/ready"
         site.api.create("monitors", {"name": "ready", "target": target, "interval": "5s"})
 
-        checks.check_failure(packages.failing_script, "Rolled back")
-        checks.check_failure(packages.offline, "not online and healthy")
-        checks.check_failure(packages.needs_new_glibc, "requires glibc")
+        checks.check_failed_upgrade(packages.failing_script, "Rolled back")
+        checks.check_failed_upgrade(packages.offline, "not online and healthy")
+        checks.check_failed_upgrade(packages.needs_new_glibc, "requires glibc")
         checks.check_interruptions()
         checks.check_upgrade()
-        checks.check_failure(packages.crashing, f"Rolled back to {packages.new.version}")
+        checks.check_failed_upgrade(packages.crashing, f"Rolled back to {packages.new.version}")
         checks.check_manual_rollback()
         checks.check_upgrade()
         checks.check_removal()

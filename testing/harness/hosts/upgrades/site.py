@@ -1,4 +1,4 @@
-"""A control plane that serves agent packages to test hosts."""
+"""Runs a control plane that serves agent packages to the test hosts."""
 
 import os
 import tempfile
@@ -14,7 +14,7 @@ from .packages import Package
 BIN_DIR = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"])
 
 
-class Site:
+class PackageSite:
     def __init__(self, installation: Installation, kind: str) -> None:
         self.installation = installation
         self.api = installation.api
@@ -54,18 +54,18 @@ class Site:
 
 
 @contextmanager
-def new_site(host: Host, kind: str) -> Iterator[Site]:
+def start_package_site(host: Host, kind: str) -> Iterator[PackageSite]:
     """Starts a control plane with default timings on the gateway of the host's network."""
     settings = {"egress.allow": [host.gateway]}
     with (
         tempfile.TemporaryDirectory(prefix="hyperverge-upgrades-") as directory,
         closing(Installation(BIN_DIR, Path(directory), settings, host.gateway)) as installation,
     ):
-        yield Site(installation, kind)
+        yield PackageSite(installation, kind)
 
 
-def identity_and_config(host: Host) -> str:
-    """Describes the files that upgrades and rollbacks must preserve."""
+def key_and_config_checksums(host: Host) -> str:
+    """Returns the checksums, owners and modes of the files that an upgrade must preserve."""
     files = "/etc/hyperverge/agent.toml /var/lib/hyperverge-agent/agent.key"
     return host.shell(f"sha256sum {files}; stat --format '%U %G %a' {files}")
 

@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Sequence
 from math import inf
 
-from harness.alerting import ALERTMANAGER_POLL_INTERVAL, SERVICES, Alert
+from harness.alerting import ALERTMANAGER_POLL_SECONDS, SERVICES, Alert
 from harness.responses import Observations
 
-from ..truth import DELIVERY_DELAY, GroundTruth
+from ..truth import RESULT_DELIVERY_SECONDS, GroundTruth
 from .incidents import matching_incidents
-from .notifications import OPENED, RESOLVED
+from .notifications import INCIDENT_OPENED, INCIDENT_RESOLVED
 
 
 def find_problems(
@@ -26,7 +26,7 @@ def find_problems(
                 (
                     notification.arrived_at
                     for notification in ungrouped_notifications
-                    if notification.type == OPENED
+                    if notification.type == INCIDENT_OPENED
                 ),
                 default=inf,
             )
@@ -34,7 +34,7 @@ def find_problems(
                 (
                     notification.arrived_at
                     for notification in ungrouped_notifications
-                    if notification.type == RESOLVED
+                    if notification.type == INCIDENT_RESOLVED
                 ),
                 default=inf,
             )
@@ -42,7 +42,7 @@ def find_problems(
             # Skip brief alerts, which may resolve before they are delivered or polled.
             if (
                 opened_at == inf
-                or ended_at - opened_at < DELIVERY_DELAY + 2 * ALERTMANAGER_POLL_INTERVAL
+                or ended_at - opened_at < RESULT_DELIVERY_SECONDS + 2 * ALERTMANAGER_POLL_SECONDS
             ):
                 continue
             for service in SERVICES:

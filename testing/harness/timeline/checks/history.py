@@ -27,10 +27,10 @@ def check_no_spurious_state(truth: GroundTruth, observations: Observations) -> I
     strict_states: tuple[State, ...] = ("down", "up", "maintenance")
     for state in strict_states:
         reported_seconds = sum(section.seconds[state] for section in observations.history)
-        actual_bounds = (
+        state_occurred = (
             time_in_state(state, [*truth.verdicts, *truth.history], truth.span).upper > 0
         )
-        if not actual_bounds and reported_seconds > truth.stalled_seconds:
+        if not state_occurred and reported_seconds > truth.stalled_seconds:
             yield f"history has {reported_seconds:.1f} s {state}, but that state never occurred"
 
 

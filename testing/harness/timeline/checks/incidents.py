@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from harness.responses import Incident, Observations
 from harness.spans import time_in_state
 
-from ..limits import CONSISTENCY_TOLERANCE
-from ..truth import DELIVERY_DELAY, GroundTruth, Outage
+from ..limits import CONSISTENCY_TOLERANCE_SECONDS
+from ..truth import RESULT_DELIVERY_SECONDS, GroundTruth, Outage
 
 
 def matching_incidents(outage: Outage, observations: Observations) -> list[Incident]:
@@ -17,7 +17,7 @@ def matching_incidents(outage: Outage, observations: Observations) -> list[Incid
     ]
 
 
-def closing_delay(truth: GroundTruth, incident: Incident) -> float:
+def max_resolution_delay(truth: GroundTruth, incident: Incident) -> float:
     """Returns how long after the recovery an incident may end.
 
     Older releases report only `resolved_at`, which is set once every region has passed
@@ -26,7 +26,7 @@ def closing_delay(truth: GroundTruth, incident: Incident) -> float:
     recovery_seconds = (
         max(revision.settings.recover_after for revision in truth.log.revisions) * truth.interval
     )
-    return 0.0 if incident.has_recovered_at else recovery_seconds + DELIVERY_DELAY
+    return 0.0 if incident.has_recovered_at else recovery_seconds + RESULT_DELIVERY_SECONDS
 
 
 def check_one_incident_per_outage(truth: GroundTruth, observations: Observations) -> Iterator[str]:
@@ -42,7 +42,7 @@ def check_one_incident_per_outage(truth: GroundTruth, observations: Observations
         elif not incidents[0].is_resolved:
             yield f"the incident of {name} is still open"
         elif outage.length.error(incidents[0].span.length) > max(
-            truth.tolerance, closing_delay(truth, incidents[0])
+            truth.tolerance, max_resolution_delay(truth, incidents[0])
         ):
             yield (
                 f"the incident of {name} lasts {incidents[0].span.length:.1f} s "
@@ -52,9 +52,9 @@ def check_one_incident_per_outage(truth: GroundTruth, observations: Observations
 
 def check_no_spurious_incident(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     for incident in observations.incidents:
-        tolerance_span = incident.span.widened(truth.tolerance)
+        span_with_tolerance = incident.span.widened(truth.tolerance)
         if incident.verdict == "down" and not any(
-            tolerance_span.overlap(outage.span) for outage in truth.outages
+            span_with_tolerance.overlap(outage.span) for outage in truth.outages
         ):
             yield (
                 "the monitor was not down during the incident from "
@@ -84,8 +84,8 @@ def check_duration_matches_history(truth: GroundTruth, observations: Observation
         if outages and is_comparable:
             incident_seconds = sum(incident.span.length for [incident] in incidents_by_outage)
             down_seconds = section.seconds["down"]
-            if abs(incident_seconds - down_seconds) > CONSISTENCY_TOLERANCE + sum(
-                closing_delay(truth, incident) for [incident] in incidents_by_outage
+            if abs(incident_seconds - down_seconds) > CONSISTENCY_TOLERANCE_SECONDS + sum(
+                max_resolution_delay(truth, incident) for [incident] in incidents_by_outage
             ):
                 yield (
                     f"{section.span.describe(truth.span.start)} has {down_seconds:.2f} s down, "

@@ -1,25 +1,28 @@
-"""Checks what the webhook received."""
+"""Checks that the webhook received the expected notifications for each outage."""
 
 import re
 from collections.abc import Iterator
 
-from harness.limits import GROUP_WAIT
+from harness.limits import GROUP_WAIT_SECONDS
 from harness.responses import Incident, Observations
 from harness.spans import Span, time_in_state
 
-from ..limits import CONSISTENCY_TOLERANCE, MIN_NOTIFIED_OUTAGE
-from ..truth import DELIVERY_DELAY, GroundTruth, Outage
+from ..limits import CONSISTENCY_TOLERANCE_SECONDS, MIN_NOTIFIED_OUTAGE_SECONDS
+from ..truth import RESULT_DELIVERY_SECONDS, GroundTruth, Outage
 from .incidents import matching_incidents
 
-OPENED = "incident.opened"
-RESOLVED = "incident.resolved"
-# Also matches the wording of releases up to 0.4.0.
+INCIDENT_OPENED = "incident.opened"
+INCIDENT_RESOLVED = "incident.resolved"
+# Matches the timeline entry for a dropped alert, including its wording in releases up to 0.4.0.
 BELOW_QUORUM_MESSAGE = re.compile(
     "too few regions were still failing|fell below its quorum before the notification was due"
 )
 # The valid notification sequences for an incident, as (type, `opening_included`) pairs.
 # `incident.widened` notifications are ignored.
-VALID_SEQUENCES = ([(OPENED, False), (RESOLVED, False)], [(RESOLVED, True)])
+VALID_NOTIFICATION_SEQUENCES = (
+    [(INCIDENT_OPENED, False), (INCIDENT_RESOLVED, False)],
+    [(INCIDENT_RESOLVED, True)],
+)
 
 
 def check_each_outage_notified_once(
@@ -39,21 +42,22 @@ def check_outage_notifications(
     incident_notifications = [
         notification
         for notification in notifications
-        if notification.incident == incident.id and notification.type in (OPENED, RESOLVED)
+        if notification.incident == incident.id
+        and notification.type in (INCIDENT_OPENED, INCIDENT_RESOLVED)
     ]
     group_notifications = [
         notification
         for notification in notifications
         if incident.group and notification.group == incident.group
     ]
-    # The incident stays open until every region has seen enough good checks.
-    suppression_states = truth.suppressed_during(
-        Span(outage.span.start, outage.span.end + truth.tolerance + DELIVERY_DELAY)
+    # The incident stays open until enough checks have passed in every region.
+    suppression_states = truth.suppression_states_during(
+        Span(outage.span.start, outage.span.end + truth.tolerance + RESULT_DELIVERY_SECONDS)
     )
     downtimes = [
         downtime
         for downtime in truth.installation.downtimes
-        if downtime.overlap(outage.span.widened(GROUP_WAIT + DELIVERY_DELAY))
+        if downtime.overlap(outage.span.widened(GROUP_WAIT_SECONDS + RESULT_DELIVERY_SECONDS))
     ]
 
     if suppression_states == {True}:
@@ -69,16 +73,18 @@ def check_outage_notifications(
     elif group_notifications or any(notification.group for notification in incident_notifications):
         # A group notification's times span all its members, so only check that the recovery was
         # sent.
-        is_due = suppression_states == {False} and incident.group not in observations.open_groups
-        if is_due and not any(
-            notification.type == RESOLVED
+        is_recovery_due = (
+            suppression_states == {False} and incident.group not in observations.open_groups
+        )
+        if is_recovery_due and not any(
+            notification.type == INCIDENT_RESOLVED
             for notification in [*incident_notifications, *group_notifications]
         ):
             yield "is in a group that sent no recovery notification"
     elif [
         (notification.type, notification.opening_included)
         for notification in incident_notifications
-    ] not in VALID_SEQUENCES:
+    ] not in VALID_NOTIFICATION_SEQUENCES:
         yield (
             f"has the notifications {', '.join(notification.type for notification in incident_notifications)}"
         )
@@ -100,10 +106,12 @@ def check_outage_notifications(
 
 
 def was_alert_dropped(truth: GroundTruth, outage: Outage, timeline: list[str]) -> bool:
-    """Returns whether the alert was dropped because the outage ended within the group wait."""
+    """Returns whether the outage ended while its alert was still waiting to be grouped."""
     is_short = (
         outage.length.lower
-        < max(truth.interval, MIN_NOTIFIED_OUTAGE) + CONSISTENCY_TOLERANCE + truth.stalled_seconds
+        < max(truth.interval, MIN_NOTIFIED_OUTAGE_SECONDS)
+        + CONSISTENCY_TOLERANCE_SECONDS
+        + truth.stalled_seconds
     )
     return (
         is_short
@@ -125,12 +133,12 @@ def was_detected_late(truth: GroundTruth, outage: Outage) -> bool:
 
 def check_no_spurious_notification(truth: GroundTruth, observations: Observations) -> Iterator[str]:
     for notification in observations.notifications:
-        tolerance_span = notification.span.widened(truth.tolerance)
+        span_with_tolerance = notification.span.widened(truth.tolerance)
         if notification.group or notification.verdict == "unknown":
             continue
         search_span = Span(
-            max(tolerance_span.start, truth.span.start),
-            min(tolerance_span.end, notification.arrived_at),
+            max(span_with_tolerance.start, truth.span.start),
+            min(span_with_tolerance.end, notification.arrived_at),
         )
         if not any(
             time_in_state(state, truth.verdicts, search_span).upper > 0

@@ -6,7 +6,7 @@ from math import inf
 from harness.responses import Observations
 from harness.spans import Bounds, time_in_state
 
-from ..limits import CONSISTENCY_TOLERANCE
+from ..limits import CONSISTENCY_TOLERANCE_SECONDS
 from ..truth import GroundTruth
 from .history import COMPARED_STATES
 
@@ -15,13 +15,13 @@ UPTIME_ROUNDING_ERROR = 2e-6
 
 
 def exceeds_tolerance(truth: GroundTruth, expected: Bounds, reported_seconds: float) -> bool:
-    """Multiplies the tolerance by the number of sections, because a report covers them all."""
+    """Allows the tolerance once per fault, because a report adds up the errors of all faults."""
     return expected.error(reported_seconds) > truth.tolerance * len(
         truth.sections()
-    ) + lost_seconds(truth)
+    ) + max_lost_history_seconds(truth)
 
 
-def lost_seconds(truth: GroundTruth) -> float:
+def max_lost_history_seconds(truth: GroundTruth) -> float:
     """Returns the seconds of history that may be missing because the monitor was deleted."""
     if not truth.results_may_be_lost(truth.span):
         return 0.0
@@ -46,7 +46,10 @@ def check_state_durations(truth: GroundTruth, observations: Observations) -> Ite
         if exceeds_tolerance(truth, expected, reported_seconds):
             yield f"the report has {reported_seconds:.1f} s {state} instead of {expected}"
         history_seconds = sum(section.seconds[state] for section in observations.history)
-        if observations.history and abs(reported_seconds - history_seconds) > CONSISTENCY_TOLERANCE:
+        if (
+            observations.history
+            and abs(reported_seconds - history_seconds) > CONSISTENCY_TOLERANCE_SECONDS
+        ):
             yield f"the report has {reported_seconds:.2f} s {state}, and history {history_seconds:.2f} s"
 
     available_seconds = seconds["up"] + seconds["degraded"]
@@ -95,7 +98,7 @@ def check_slo_downtime(truth: GroundTruth, observations: Observations) -> Iterat
         yield f"the objective has {reported_seconds:.1f} s of downtime instead of {expected}"
     if (
         abs(reported_seconds - (down_seconds := observations.report.time.seconds["down"]))
-        > CONSISTENCY_TOLERANCE
+        > CONSISTENCY_TOLERANCE_SECONDS
     ):
         yield (
             f"the objective has {reported_seconds:.2f} s of downtime, "
@@ -109,7 +112,7 @@ def check_paused_slo_not_met(truth: GroundTruth, observations: Observations) -> 
 
 
 def check_emailed_report(truth: GroundTruth, observations: Observations) -> Iterator[str]:
-    """Allows missing results after a restart, because an email can't be corrected later."""
+    """Checks the emailed durations, which may omit results that a restart delayed."""
     if not observations.emailed_report:
         return
     may_lack_results = truth.installation.downtimes or truth.installation.agent_stops

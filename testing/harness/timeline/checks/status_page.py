@@ -6,7 +6,7 @@ from math import inf
 from harness.responses import Observations
 from harness.spans import Span
 
-from ..limits import CONSISTENCY_TOLERANCE
+from ..limits import CONSISTENCY_TOLERANCE_SECONDS
 from ..truth import GroundTruth
 
 # Releases up to 0.4.0 use the second headline.
@@ -32,7 +32,7 @@ def check_uptime_matches_history(truth: GroundTruth, observations: Observations)
         rounding_allowance = history_uptime if is_down(truth, view.page.at) else 1 - history_uptime
         is_same = (
             abs(page_uptime - history_uptime) * monitored_seconds
-            <= CONSISTENCY_TOLERANCE + rounding_allowance
+            <= CONSISTENCY_TOLERANCE_SECONDS + rounding_allowance
         )
     if not is_same:
         yield f"the page shows an uptime of {page_uptime}, and history {history_uptime}"
