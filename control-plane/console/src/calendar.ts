@@ -24,10 +24,10 @@ const FORMAT_OPTIONS: Intl.DateTimeFormatOptions = {
   timeZoneName: "short",
 };
 
-/** Several locales are tried, because each locale only abbreviates its local time zones. */
+/** A locale knows only the abbreviations of its local time zones, so several locales are tried. */
 const ZONE_ABBREVIATION_LOCALES = ["en-US", "en-GB", "en-IN", "en-AU"];
 
-/** Keyed by locale and time zone, because creating a formatter is slow. */
+/** Caches formatters, because creating one is slow. The key is the locale and time zone. */
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
 function formatParts(

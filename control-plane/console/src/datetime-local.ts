@@ -10,7 +10,8 @@ export const toDateTimeLocal = (timestamp: string | number, timeZone = LOCAL_ZON
     .replace(" ", "T");
 
 /**
- * Returns an ISO 8601 timestamp. If the input is unchanged, returns `stored` to keep its seconds.
+ * Converts the input's text into an ISO 8601 timestamp. The input has no seconds. If the user
+ * didn't change the time, `stored` is returned so that its seconds aren't lost.
  */
 export function fromDateTimeLocal(text: string, stored?: string | null, zone = LOCAL_ZONE): string {
   if (stored && toDateTimeLocal(stored, zone) === text) return stored;

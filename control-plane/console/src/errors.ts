@@ -1,8 +1,11 @@
-// Formats errors for display. The API sends fragments, such as the field `name` and the rule "must
-// not be empty", which are combined into sentences here.
+// Formats errors for display. The API sends an error in fragments, such as the field `name` and the
+// rule "must not be empty". This module combines the fragments into sentences.
 import type { FieldProblem } from "./api/types";
 
-/** Matches validation messages that need the field's label in front to form a sentence. */
+/**
+ * Matches a validation message that starts with a verb. Such a message needs the field's label in
+ * front of it to form a sentence.
+ */
 const STARTS_WITH_VERB =
   /^(must|may|should|can|cannot|is|are|was|has|have|does|already|needs|names|uses|contains|refers|belongs|would|requires|exceeds|includes|references|matches|expires|applies|only|accepts|supports|specifies|overlaps|conflicts|could)\b/;
 
@@ -34,7 +37,9 @@ export function formatFieldError(label: string, rule: string): string {
   return toSentence(label ? `“${label}” ${rule}` : `this value ${rule}`);
 }
 
-/** Formats a validation error that is shown on its own, so it includes the field's name. */
+/**
+ * Formats a validation error for display away from its field. The text therefore names the field.
+ */
 export function formatProblem({ field, rule }: FieldProblem): string {
   return field === "" || STARTS_WITH_VERB.test(rule)
     ? formatFieldError(fieldPathToLabel(field), rule)

@@ -1,5 +1,6 @@
-// Scrolls to the heading, row or form field in the URL fragment. Browsers only do this for elements
-// that exist on page load, so this module tracks the element while content loads.
+// Scrolls to the element that the URL fragment refers to, such as a heading or a form field.
+// Browsers do this only if the element exists on page load. The console loads its content later, so
+// this module waits for the element and keeps it in view.
 
 /** Longer than the API request timeout, so that slow content has time to appear. */
 const ANCHOR_TRACKING_TIMEOUT_MS = 20_000;
@@ -27,7 +28,10 @@ function focusAnchor(id: string): void {
   element.scrollIntoView({ block: element.matches("h2, h3, h4") ? "start" : "center" });
 }
 
-/** Keeps the element in view until the user interacts. An empty `id` just clears the highlight. */
+/**
+ * Keeps the element in view until the user scrolls, clicks or types. If `id` is empty, only the
+ * previous highlight is removed.
+ */
 export function scrollToAnchor(id: string): void {
   activeController.abort();
   for (const highlighted of document.querySelectorAll("[data-target]")) {

@@ -1,7 +1,10 @@
 // Compares the OpenAPI document with the console's source code.
 import ts from "typescript";
 
-/** Matches the descriptions of fields that the server sets, which need no form control. */
+/**
+ * Matches the OpenAPI description of a field that the server sets. Such a field needs no form
+ * control.
+ */
 const SERVER_MANAGED_PATTERN =
   /^(Ignored in requests|The resource's ID\. Optional in requests|The expected revision)/;
 
@@ -17,7 +20,7 @@ export function parseNodes(file, text) {
   return nodes;
 }
 
-/** The operations that a file calls, such as `GET /routes`. */
+/** Returns the API operations that a source file calls, such as `GET /routes`. */
 export function findApiCalls(nodes) {
   return nodes.filter(ts.isCallExpression).flatMap((call) => {
     const callee = /^(?:api\.([A-Z]+)|useLoad|useAll)$/.exec(call.expression.getText());
@@ -26,7 +29,8 @@ export function findApiCalls(nodes) {
 }
 
 /**
- * Returns the fields that a file writes, as object keys or `name` attributes.
+ * Returns the names of the fields that a source file sets. These are its object keys and its `name`
+ * attributes.
  */
 export function findWrittenFields(nodes) {
   return nodes.flatMap((node) => {

@@ -1,7 +1,8 @@
-// Checks that the console supports every API operation and writable field. By default, a field must
-// be set in a file that calls its operation. Exceptions are listed in `controls/`: `in` specifies
-// other files to search, `without` exempts individual fields, and `reason` exempts a whole schema
-// or operation.
+// Checks that the console supports every API operation and every writable field. A field counts as
+// supported if it is set in a file that calls the field's operation.
+//
+// The files in `controls/` list exceptions. `in` names other files to search for the field.
+// `without` exempts individual fields. `reason` exempts a whole schema or operation.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";

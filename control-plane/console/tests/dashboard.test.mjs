@@ -1,4 +1,4 @@
-// Tests the dashboard's banners, region summaries and sorting.
+// Tests for the dashboard's banners, region summaries and sorting.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

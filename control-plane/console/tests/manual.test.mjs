@@ -1,4 +1,4 @@
-// Tests the rendering of the manual, and the console's help links.
+// Tests for rendering the manual and for the console's help links.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";

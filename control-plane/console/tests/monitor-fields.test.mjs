@@ -6,7 +6,7 @@ import { runnerImport } from "vite";
 const { SECTIONS } = (await runnerImport("./src/monitor-form/fields/index.ts")).module;
 const { schemas } = JSON.parse(readFileSync("../../docs/openapi.json", "utf8")).components;
 
-/** Request fields that need no form control, mapped to the reason. */
+/** These request fields need no form control. Each value explains why. */
 const EXEMPT_FIELDS = Object.fromEntries(
   ["id", "revision"].map((field) => [field, "The server sets it. A request may only repeat it."]),
 );

@@ -1,5 +1,5 @@
-// Tests error and duration formatting and email address parsing, and checks that the console never
-// uses native browser dialogs.
+// Tests for error messages, duration formatting and email address parsing. One test also checks
+// that the console never uses native browser dialogs.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";

@@ -1,5 +1,4 @@
-// Tests the permission checks. Modules are loaded through Vite, because Node 20 can't import
-// TypeScript.
+// Tests for the permission checks. Vite loads the modules, because Node 20 can't import TypeScript.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

@@ -1,4 +1,4 @@
-// Tests how the console compares regions, describes incidents, and scales and zooms charts.
+// Tests for region comparisons, incident descriptions, chart scales and zooming.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

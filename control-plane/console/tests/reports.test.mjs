@@ -1,4 +1,4 @@
-// Tests SLO sorting, badges and error budget descriptions, and report periods.
+// Tests for report periods and for the SLO list: its order, badges and error budget descriptions.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

@@ -1,4 +1,4 @@
-// Tests the matching and ranking of search results.
+// Tests for matching and ranking search results.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

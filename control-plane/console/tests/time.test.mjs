@@ -1,4 +1,4 @@
-// Tests the formatting of durations and local times, and the incident list's date filter.
+// Tests for duration formatting, local times and the incident list's date filter.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

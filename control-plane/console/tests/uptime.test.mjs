@@ -1,4 +1,4 @@
-// Tests incident durations, uptime caching and the prompt for deleting a monitor.
+// Tests for incident durations, the uptime cache and the prompt before deleting a monitor.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";

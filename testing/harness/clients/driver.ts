@@ -1,12 +1,13 @@
-// Reads one JSON request per line of stdin, and sends it through the generated TypeScript client.
-// `__main__.py` copies this file next to that client, so that the imports resolve.
+// Reads API requests from stdin, one JSON object per line. Sends each request through the generated
+// TypeScript client. `__main__.py` copies this file next to the client, so that the imports
+// resolve.
 import { createInterface } from "node:readline";
 import { client } from "./hyperverge/client.gen";
 import * as sdk from "./hyperverge/sdk.gen";
 
 interface Call {
   operation: keyof typeof sdk;
-  /** This is untyped here, because typescript_client.py type-checks each request separately. */
+  /** The options need no real type here, because typescript_client.py type-checks each request. */
   options: never;
 }
 type Operation = (

@@ -1,5 +1,6 @@
-// Runs a real OAuth 2 provider whose tokens expire after a minute, and an API that requires them.
-// `/log` returns the token request times and the API's request counts.
+// Runs a real OAuth 2 provider and an API that requires the provider's tokens. Tokens expire after
+// one minute. `/log` returns the time of each token request, and how many API requests were
+// accepted or rejected.
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";

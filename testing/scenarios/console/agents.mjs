@@ -1,4 +1,4 @@
-// Tests filtering, sorting and draining agents in the console.
+// Browser tests for filtering, sorting and draining agents.
 // Run by testing/harness/fleet/test_agent_fleet.py.
 import { json } from "node:stream/consumers";
 import { BASE, WAIT_OPTIONS, auditBothViewports, finishTest, signInAsOwner } from "./browser.mjs";

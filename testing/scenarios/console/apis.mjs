@@ -1,4 +1,4 @@
-// Tests API monitoring in the console: curl import, OAuth 2, GraphQL and custom measurements.
+// Browser tests for API monitoring: curl import, OAuth 2, GraphQL and custom measurements.
 import assert from "node:assert/strict";
 import { BASE, WAIT_OPTIONS, finishTest, auditBothViewports, signInAsOwner } from "./browser.mjs";
 import {
@@ -85,7 +85,7 @@ async function testOAuthMonitor(page) {
   await fillFields(page, { "Token URL": `${tokenServerOrigin}/token` });
   await createMonitor(page);
 
-  // The stored secret is redacted in the form, and must survive an edit to another field.
+  // The form redacts the stored secret. Editing another field must leave that secret unchanged.
   await page.getByRole("link", { name: "Edit" }).click();
   assert.equal(await page.getByLabel("Client secret").inputValue(), "__redacted__");
   await runCheckAndExpect(page, "Test passed.");

@@ -1,4 +1,5 @@
-// Tests migrating from another tool: registers, names the organisation, and imports monitors.
+// Tests a migration from another tool. The user registers, names the organisation and imports
+// monitors.
 import assert from "node:assert/strict";
 import { BASE, finishTest, auditBothViewports, newPage } from "./browser.mjs";
 import { callApi, listItems, clickButton, typeInto } from "./steps.mjs";
@@ -19,7 +20,10 @@ async function registerFirstAccount(page) {
   assert.equal((await callApi("GET", "/me")).organisation.name, "Acme Ltd");
 }
 
-/** With no local agent and no agent packages, onboarding shows the manual enrolment commands. */
+/**
+ * This installation has no local agent and no agent packages. The setup guide must therefore show
+ * the commands for manual enrolment.
+ */
 async function onboardingShowsEnrolCommands(page) {
   await page.locator("input[list=regions]").fill("office");
   await clickButton(page, "Generate install command");

@@ -1,4 +1,5 @@
-// Provides browser test helpers that sign users in, and audit pages for errors and accessibility.
+// Helpers for browser tests. They sign users in and audit pages for errors and accessibility
+// problems.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -9,10 +10,14 @@ const require = createRequire(join(MODULES, "x.js"));
 const AXE_CORE_SCRIPT = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const WCAG_TAGS = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 /**
- * The HTTP errors that tests cause on purpose. Chromium logs each error response to its console.
+ * Tests cause these HTTP errors on purpose. Chromium logs every error response to its console, so
+ * the log messages for these statuses are ignored.
  */
 export const expectedErrorStatuses = ["401", "409", "412", "422"];
-/** Chromium logs this for plain HTTP on a non-loopback address, as in a network namespace. */
+/**
+ * Chromium logs this warning when a page uses plain HTTP on a non-loopback address. That happens
+ * when a test runs in a network namespace.
+ */
 const PLAIN_HTTP_WARNING = "The Cross-Origin-Opener-Policy header has been ignored";
 const DESKTOP_VIEWPORT = { width: 1440, height: 900 };
 export const MOBILE_VIEWPORT = { width: 390, height: 844 };
@@ -28,7 +33,8 @@ export async function newPage(options) {
   ).newPage();
   page.on("pageerror", (error) => recordedProblems.push(`${page.url()}: ${error}`));
 
-  // Ignore HTTP 404 for deleted resources, because a page keeps polling until its DELETE completes.
+  // A page keeps polling a resource until its DELETE request completes, so a poll can return HTTP
+  // 404. Record the deleted URLs in order to ignore those errors.
   const deletedUrls = [];
   page.on("request", (request) => {
     if (request.method() === "DELETE") deletedUrls.push(request.url());
@@ -63,7 +69,10 @@ export async function signInAsOwner(options) {
   return submitAndWaitForConsole(page, "Sign in");
 }
 
-/** Invites a user from the `owner` page, and returns a new page signed in as that user. */
+/**
+ * Invites a user, using the owner's browser page `owner`. Returns a new page where the invited user
+ * is signed in.
+ */
 export async function inviteAndSignIn(owner, role, team) {
   await owner.goto(`${BASE}/ui/settings?part=people`);
   await owner.getByLabel("Email").fill(`${team ?? role}@example.com`);
@@ -108,7 +117,7 @@ export async function auditPage(page, name) {
   if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}.png`), fullPage: true });
 }
 
-/** Audits the page at mobile and desktop sizes, and leaves it at the desktop size. */
+/** Audits the page at mobile size and then at desktop size. The viewport stays at desktop size. */
 export async function auditBothViewports(page, name) {
   await page.setViewportSize(MOBILE_VIEWPORT);
   await auditPage(page, `${name}-narrow`);

@@ -1,9 +1,9 @@
-// Opens every console page of the demo, and checks that it has sample data and no empty cards.
+// Opens every console page in the demo. Each page must show sample data and have no empty cards.
 import assert from "node:assert/strict";
 import { BASE, WAIT_OPTIONS, finishTest, signInAsOwner } from "./browser.mjs";
 
 const { REPORT: REPORT_URL, STATUS: STATUS_PAGE_URL } = process.env;
-/** The text expected on each page and tab, by path. */
+/** Maps the path of each page or tab to the text that it must show. */
 const EXPECTED_TEXT_BY_PATH = {
   "/": ["checkout", "orders-api", "purchase", "backup"],
   "/incidents": ["payments-api", "invoices", "backup"],
@@ -87,7 +87,8 @@ for (const [path, texts] of Object.entries(EXPECTED_TEXT_BY_PATH)) {
   assert.ok(tabCount <= coveredTabs.length, `the demo must fill each part of ${path}`);
 }
 
-// One demo region is always slow (an "outlier"), so these pages must not list it as a new problem.
+// One demo region is always slow. That is normal for the demo, so these pages must not list the
+// region as a new problem.
 for (const path of ["/incidents", "/"]) {
   const differencesRequest = page.waitForEvent("requestfinished", (request) =>
     request.url().includes("/region-differences"),

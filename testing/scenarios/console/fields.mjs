@@ -1,5 +1,5 @@
-// Checks that the API accepts the monitor form's examples, that saving an unchanged form changes
-// nothing, and that common input is normalised.
+// Tests for the monitor form. The API must accept the form's example values. Saving an unedited
+// form must not change the monitor. The form must normalise commonly typed input.
 import assert from "node:assert/strict";
 import { BASE, finishTest, auditBothViewports, signInAsOwner } from "./browser.mjs";
 import { SECTIONS, monitorsWithAllFields, withNonDefaultValues } from "./full-monitors.mjs";
@@ -25,7 +25,7 @@ async function expectUnchangedAfterSave({ id, name }) {
   }, `/ui/monitors/${id}/edit`);
   await page.getByLabel("Target").waitFor();
 
-  // Fields normalise their text on blur, which must not change a stored value.
+  // Each field normalises its text when it loses focus. That must not change any stored value.
   await page.locator("form :is(input, textarea)").evaluateAll((controls) => {
     for (const control of controls) control.focus({ preventScroll: true });
   });
@@ -37,7 +37,8 @@ for (const [kind] of SECTIONS[0].fields[0].choices) {
   for (const [variant, spec] of monitorsWithAllFields(kind).entries()) {
     const monitor = await callApi("POST", "/monitors", spec);
     await callApi("PUT", `/monitors/${monitor.id}`, withNonDefaultValues(spec));
-    // The remaining variants differ only in authentication, which the HTTP monitors already cover.
+    // For other check types, test only the first two variants. Later variants differ only in
+    // authentication, and the HTTP monitors already cover that.
     if (kind === "http" || variant < 2) await expectUnchangedAfterSave(monitor);
   }
 }

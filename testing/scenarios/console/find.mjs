@@ -1,4 +1,4 @@
-// Checks that the Ctrl+K search finds every kind of resource, and finds pages by keyword.
+// Tests for the Ctrl+K search. It must find every kind of resource, and must find pages by keyword.
 import assert from "node:assert/strict";
 import {
   BASE,
@@ -76,8 +76,8 @@ for (const [name, id] of rowIdsByQuery) {
 await auditBothViewports(page, "found-row");
 await searchAndOpen(page, "orders", `/ui/monitors/${monitor.id}`);
 
-// Searching for a setting focuses its field, even in a collapsed section. The first three queries
-// open the current monitor's form.
+// Opening the search result for a setting must focus its field, even in a collapsed section. The
+// first three queries open the current monitor's form.
 for (const [text, form, field] of [
   ["retry", `/monitors/${monitor.id}/edit`, "policy.fail_after"],
   ["mTLS", `/monitors/${monitor.id}/edit`, "tls.certificate"],
@@ -101,7 +101,8 @@ await searchAndOpen(page, "Slack", "/ui/notifications");
 await searchAndOpen(page, "invite", "/ui/settings?part=people");
 await searchAndOpen(page, "SSO", "/ui/manual/guides/single-sign-on");
 
-// Reopen the search before the previous dialog's close event fires, as happens in a busy browser.
+// Reopen the search before the previous dialog's `close` event fires. This order of events can
+// occur when the browser is busy.
 await openSearch(page, "orders");
 await page.getByRole("option", { name: /orders-api/ }).evaluate(async (option) => {
   const dialogClosed = new Promise((resolve) =>
@@ -139,7 +140,8 @@ await page
 await page.getByRole("option", { name: "pager Webhook Channel" }).waitFor();
 await auditBothViewports(page, "find-failed");
 
-// The search must not request lists that a viewer can't read. An HTTP 403 would fail the test.
+// The search must not request lists that a viewer can't read. Such a request would return HTTP 403,
+// which fails the test.
 const viewerPage = await inviteAndSignIn(page, "viewer");
 await openSearch(viewerPage, "deploy-robot");
 await viewerPage.getByText("No results.").waitFor(WAIT_OPTIONS);
@@ -151,7 +153,8 @@ await viewerPage.getByText("Go to Incidents").waitFor();
 await auditBothViewports(viewerPage, "shortcuts");
 await viewerPage.keyboard.press("Escape");
 
-// Search must find silences beyond the first page, so try both ends of the list.
+// Create more silences than fit on one page of API results. Then search for the first and the last
+// silence, to check that the search loads every page.
 for (let number = 0; number <= PAGE_SIZE; number += 1)
   await callApi("POST", "/silences", { comment: `rack ${number} moves`, matchers, ends_at });
 await openSearch(viewerPage, "rack 0 moves");

@@ -1,4 +1,5 @@
-// Tests creating, editing and deleting a multi-step (flow) monitor, and TCP send/expect steps.
+// Browser tests for creating, editing and deleting a multi-step (flow) monitor. They also cover the
+// send and expect steps of TCP monitors.
 import assert from "node:assert/strict";
 import { BASE, WAIT_OPTIONS, finishTest, auditBothViewports, signInAsOwner } from "./browser.mjs";
 import {

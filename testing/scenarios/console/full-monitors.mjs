@@ -21,7 +21,10 @@ const keyAndCertificatePem = execFileSync(
 );
 const [key, certificate] = keyAndCertificatePem.split(/(?=-----BEGIN)/);
 
-/** Values for fields that have no example, or that determine which other fields are shown. */
+/**
+ * These values are used instead of the form's examples. Some of the fields have no example. Others
+ * control which fields the form shows.
+ */
 const VALUE_OVERRIDES = {
   labels: { "a:b": "c, d" },
   notify: ["hook"],
@@ -39,7 +42,10 @@ const VALUE_OVERRIDES = {
   "tls.certificate": certificate,
   "tls.key": key,
 };
-/** Fields in the first list conflict with fields in the second, so each monitor omits one list. */
+/**
+ * Fields in the first list conflict with fields in the second list. Each test monitor therefore
+ * omits the fields in one of the lists.
+ */
 const EXCLUSIVE_FIELDS = [
   [
     "http.proxy",
@@ -60,7 +66,8 @@ const EXCLUSIVE_FIELDS = [
   ],
 ];
 /**
- * This many monitors cover every authentication scheme, and every TCP step type that has a value.
+ * The number of variants to generate. Five are enough to cover every authentication scheme. They
+ * also cover every type of TCP step that takes a value.
  */
 const MONITOR_VARIANT_COUNT = 5;
 
@@ -105,7 +112,7 @@ function fillAllFields(initialValues, sections, kind, variant, unfilledFields) {
   }, initialValues);
 }
 
-/** Returns enough monitors of this kind to set each of its fields at least once. */
+/** Returns several monitors of this kind. Together, they set every form field at least once. */
 export function monitorsWithAllFields(kind) {
   const unfilledFields = new Set(
     fieldsForKind(SECTIONS, kind).flatMap((field) => [
@@ -134,8 +141,8 @@ function toDifferentValue(value) {
 }
 
 /**
- * Gives each field a non-default value. Otherwise, a field that the form dropped would revert to
- * its default, and the test would still pass.
+ * Gives each field a non-default value. If the form drops a field, the API resets that field to its
+ * default. The test can only notice the reset if the original value was different.
  */
 export function withNonDefaultValues(values, kind = values.kind, sections = SECTIONS) {
   return fieldsForKind(sections, kind).reduce((updatedValues, field) => {

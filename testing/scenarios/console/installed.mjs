@@ -1,7 +1,8 @@
-// Tests a freshly installed package, from its setup URL to the first alert.
+// Tests a freshly installed package, from opening the setup URL to receiving the first alert.
 // Run by `make campaign NAME=manual`.
-// The target and webhook have a private IP address, so this also runs the allowlist commands that
-// the console suggests.
+//
+// The monitor's target and the webhook have a private IP address, which is blocked by default. The
+// test therefore also runs the allowlist commands that the console suggests.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { EventEmitter, once } from "node:events";

@@ -26,7 +26,8 @@ const monitorRow = (name) =>
 
 async function openMonitor(name) {
   await page.goto(`${BASE}/ui/`);
-  // Use the keyboard, because cards that load later shift the list and could make a click miss.
+  // Use the keyboard instead of the mouse. Cards that load late can shift the list, so a click
+  // could miss the link.
   await monitorRow(name).getByRole("link").press("Enter");
   await page.getByRole("heading", { name }).waitFor(WAIT_OPTIONS);
 }

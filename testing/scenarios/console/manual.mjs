@@ -1,4 +1,5 @@
-// Tests that the console's built-in manual works without signing in, and that Help links open it.
+// Tests for the console's built-in manual. It must work without signing in, and Help links must
+// open it.
 import assert from "node:assert/strict";
 import {
   BASE,
@@ -61,7 +62,8 @@ await page.goto(`${MANUAL_URL}/reference/monitors`);
 await article.waitFor(WAIT_OPTIONS);
 await auditBothViewports(page, "manual");
 
-// A heading must scroll into view both when its link is clicked and when its URL is loaded.
+// A heading must scroll into view in two cases: after a click on its link, and after loading its
+// URL.
 const lastHeadingLink = page.getByRole("complementary").getByRole("link").last();
 const headingHref = await lastHeadingLink.getAttribute("href");
 const waitForHeadingInView = () =>

@@ -1,4 +1,4 @@
-// Provides test helpers that fill in the monitor form, and start a server for monitors to check.
+// Test helpers for filling in the monitor form. One helper starts a server for monitors to check.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -6,7 +6,10 @@ import { text } from "node:stream/consumers";
 import { BASE, WAIT_OPTIONS } from "./browser.mjs";
 import { listItems, clickButton, clickAndConfirm, typeInto } from "./steps.mjs";
 
-/** Starts a server and returns its origin. `handler` returns the body, or nothing for HTTP 401. */
+/**
+ * Starts a server and returns its origin. `handler` returns the JSON response body. If it returns
+ * nothing, the server responds with HTTP 401.
+ */
 export async function startJsonServer(handler) {
   const server = createServer(async (request, response) => {
     const { method, url, headers } = request;

@@ -1,5 +1,6 @@
-// Tests that a phone user can open an alert's link, and acknowledge and silence the incident, in
-// three taps. Then undoes both actions and resolves the incident.
+// Tests the on-call flow on a phone. Three taps must be enough to open the alert's link,
+// acknowledge the incident and silence it. The test then undoes the acknowledgement and the
+// silence, and resolves the incident.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:http";
@@ -61,7 +62,7 @@ const page = await signInPage.context().newPage();
 await signInPage.close();
 await page.setContent(`<a href="${incidentUrl}">till is down</a>`);
 
-/** Taps without scrolling, so the button must be on the first screen, and nothing may cover it. */
+/** Taps the button without scrolling. Fails if the button is off screen or covered. */
 async function tapVisibleButton(name) {
   const button = page.getByRole("button", { name, exact: true });
   await button.waitFor(WAIT_OPTIONS);

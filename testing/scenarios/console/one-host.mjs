@@ -1,5 +1,5 @@
-// Provides test helpers that start and stop the agent of a single-host installation, and run the
-// commands that the console suggests.
+// Test helpers for a single-host installation. They start and stop the agent, and run the commands
+// that the console suggests.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -36,7 +36,7 @@ async function runAgent() {
   await waitForFile(log, "session established");
 }
 
-/** Enrols and starts the agent, with private addresses still blocked. */
+/** Enrols and starts the agent. The agent blocks private addresses, as it does by default. */
 export async function startAgent() {
   writeFileSync(
     AGENT_CONFIG,
@@ -51,7 +51,9 @@ export async function stopAgent() {
   await once(agent, "exit");
 }
 
-/** Runs a command copied from the console, emulating its use of sudo and systemctl. */
+/**
+ * Runs a command that was copied from the console. The `sudo` and `systemctl` parts are emulated.
+ */
 export async function runOnAgentHost(command) {
   const [, args] =
     /^sudo hyperverge-agent (.+) && sudo systemctl restart hyperverge-agent$/.exec(command) ??

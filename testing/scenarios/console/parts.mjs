@@ -1,5 +1,5 @@
-// Tests shared components: pickers, list rows, confirmation dialogs and form validation. Also
-// covers renaming a channel and opening an invitation.
+// Browser tests for shared components: pickers, list rows, confirmation dialogs and form
+// validation. They also cover renaming a channel and opening an invitation.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -14,7 +14,7 @@ import {
 } from "./browser.mjs";
 import { callApi, listItems, pickOption, clickButton, typeInto } from "./steps.mjs";
 
-// One server is the monitor's target and the channel's receiver.
+// This server is both the monitor's target (GET) and the webhook receiver (POST).
 let targetStatus = 503;
 const server = createServer(async (request, response) => {
   if (request.method === "POST") server.emit((await json(request)).type);
@@ -76,7 +76,8 @@ async function cancelledConfirmationDeletesNothing() {
   const dialog = page.getByRole("alertdialog", { name: "Delete the route tickets?" });
   await clickButton(listRow("tickets"), "Delete");
   await auditBothViewports(page, "question");
-  // The dialog must ignore the `c` shortcut (new monitor), and Enter must activate Cancel.
+  // While the dialog is open, the `c` shortcut (new monitor) must do nothing. Pressing Enter must
+  // activate the Cancel button.
   for (const key of ["c", "Enter"]) await page.keyboard.press(key);
   await dialog.waitFor({ state: "detached" });
 

@@ -1,4 +1,4 @@
-// Checks that response previews redact secrets, and are only shown to authorised users.
+// Tests for response previews. A preview must redact secrets, and only authorised users may see it.
 import assert from "node:assert/strict";
 import { BASE, WAIT_OPTIONS, finishTest, signInAsOwner, inviteAndSignIn } from "./browser.mjs";
 import {
@@ -68,7 +68,8 @@ assert.equal(JSON.parse((await fetchPreview("", flowWithExtraction)).body).id, "
 
 const editorPage = await inviteAndSignIn(await signInAsOwner(), "editor");
 
-// Clicking a value generates an assertion, which must pass for the same response.
+// Clicking a value in the response generates an assertion. That assertion must pass when the check
+// receives the same response again.
 await fillNewMonitorForm(editorPage, {
   Target: `${origin}/odd`,
   "Auth type": "bearer",

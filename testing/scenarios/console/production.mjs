@@ -1,4 +1,4 @@
-// Tests the email settings, mandatory 2FA, and the links in the production readiness checklist.
+// Browser tests for email settings, mandatory 2FA and the production readiness checklist's links.
 // Run by testing/harness/fleet/test_production.py.
 import { execFileSync } from "node:child_process";
 import { json } from "node:stream/consumers";
@@ -66,7 +66,7 @@ async function setUpTwoFactor(page) {
 const viewerPage = await inviteAndSignIn(ownerPage, "viewer");
 await clickButton(ownerPage, "Account");
 await setUpTwoFactor(ownerPage);
-// The viewer's requests are denied until they have set up 2FA.
+// Expect HTTP 403, because the API denies the viewer's requests until the viewer sets up 2FA.
 expectedErrorStatuses.push("403");
 await clickButton(ownerPage, "Organisation");
 await clickButton(ownerPage, "Require 2FA");

@@ -1,5 +1,5 @@
-// Checks that a failure's region, start time and cause are within two clicks of the dashboard, on
-// desktop and mobile.
+// Checks that a user can find where, when and why a monitor failed. This must take at most two
+// clicks from the dashboard, on both desktop and mobile.
 //
 // testing/harness/fleet/test_region_faults.py injects the failure, and then sends the expected
 // values on stdin.
@@ -9,7 +9,7 @@ import { MOBILE_VIEWPORT, finishTest, auditPage, signInAsOwner } from "./browser
 
 const MAX_CLICKS = 2;
 const LONG_WAIT_OPTIONS = { timeout: 90_000 };
-/** A zone with a half-hour offset, so that a time shown in the wrong zone is detected. */
+/** This time zone has a half-hour offset, so the test notices a time shown in the wrong zone. */
 const TIME_ZONE = "Asia/Kolkata";
 const IS_CAMPAIGN_RUN = "HYPERVERGE_TEST_CAMPAIGN" in process.env;
 
@@ -33,7 +33,10 @@ const {
 } = await json(process.stdin);
 assert.ok(clicks.length <= MAX_CLICKS);
 
-/** Waits for an element within the viewport's width. On timeout, reports the page's text. */
+/**
+ * Waits for an element, and checks that it is visible without horizontal scrolling. If the wait
+ * times out, the error includes the page's text.
+ */
 async function waitForVisible(page, locator) {
   await locator
     .first()

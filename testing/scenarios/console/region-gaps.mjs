@@ -1,5 +1,5 @@
-// Tests that the console shows why one region is consistently slower, for example DNS or TLS.
-// testing/harness/fleet/test_region_gaps.py sends each monitor's slow region and causes on stdin.
+// Checks that the console explains why one region is consistently slower, such as slow DNS or TLS.
+// testing/harness/fleet/test_region_gaps.py sends the expected regions and causes on stdin.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
 import {

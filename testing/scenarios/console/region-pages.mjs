@@ -12,7 +12,10 @@ import {
 } from "./browser.mjs";
 
 const MAX_QUANTILE_ERROR = 0.02;
-/** The displayed duration of a slowdown may be off by two check intervals plus the page load. */
+/**
+ * A slowdown's displayed duration can be inaccurate by two check intervals plus the time to load
+ * the page.
+ */
 const DURATION_TOLERANCE_SECONDS = 12;
 
 const {

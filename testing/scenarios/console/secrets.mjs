@@ -1,6 +1,7 @@
-// Tests creating, using, rotating, editing and deleting secrets in the console, in each role.
+// Browser tests for creating, using, rotating, editing and deleting secrets. They cover each role.
 //
-// The control plane must allow `file:` sources in SECRETS_DIR, and refresh them every second.
+// These tests need a control plane that permits `file:` sources in SECRETS_DIR. The control plane
+// must reload those files every second.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
-// Checks that monitors on one failing host collapse into a single banner and an expandable row, and
-// that the incident page shows the target, runbook and response.
+// Tests an outage of several monitors on the same host. The dashboard must show one banner and one
+// expandable row. The incident page must show the target, the runbook and the response.
 import assert from "node:assert/strict";
 import {
   BASE,
@@ -17,7 +17,8 @@ const MONITOR_COUNT = 6;
 const RUNBOOK_URL = `${BASE}/ui/manual`;
 const GROUPING_WAIT_OPTIONS = { timeout: 90_000 };
 
-// Sign in first, because loading the console can make checks time out on a busy machine.
+// Sign in before creating the monitors.
+// On a busy machine, loading the console can make their checks time out.
 const page = await signInAsOwner({ timezoneId: "UTC" });
 let isTargetDown = false;
 const shopOrigin = await startJsonServer(({ method }) =>

@@ -1,6 +1,6 @@
-// Checks that the dashboard shows each problem with its location and start time, and tests sorting.
+// Checks that the dashboard shows where and when each problem started. Also tests the sort order.
 //
-// testing/harness/fleet/test_start_page.py injects each problem, such as an outage, and then sends
+// testing/harness/fleet/test_start_page.py injects each problem, such as an outage. It then sends
 // the expected values as a line of JSON on stdin.
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
@@ -14,7 +14,8 @@ import {
 
 const LONG_WAIT_OPTIONS = { timeout: 90_000 };
 /**
- * The displayed start time can be up to one agent heartbeat early, or one notification delay late.
+ * A problem's displayed start time is approximate. It can be early by up to one agent heartbeat
+ * interval, or late by up to the notification delay.
  */
 const START_TIME_TOLERANCE_MS = 20_000;
 

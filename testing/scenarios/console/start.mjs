@@ -1,5 +1,6 @@
-// Tests onboarding from an empty installation to a delivered alert, with few clicks and no reload.
-// The target and webhook have a private IP address, because that requires the most steps.
+// Tests the setup guide, from an empty installation to the first delivered alert. The user must
+// need only a few clicks and no page reload. The monitor's target and the webhook have a private IP
+// address, because that case requires the most steps.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import {
@@ -35,7 +36,7 @@ const findSetupStep = (page, name) =>
 const waitForCompletedStep = (page, name) =>
   page.locator(".step.ticked > h2", { hasText: name }).waitFor(WAIT_OPTIONS);
 
-/** Clicks the field before typing, so that the click is counted as it would be for a user. */
+/** Clicks the field and then types. The test counts clicks, and a real user would need this one. */
 async function clickAndType(page, label, text) {
   await page.getByLabel(label).click();
   await page.keyboard.insertText(text);
@@ -108,7 +109,8 @@ async function sendTestNotification(page) {
 async function triggerAlert(page) {
   isTargetDown = true;
   const [{ id }] = await listItems("/monitors");
-  // Run two checks on demand, instead of waiting for a scheduled check and its confirmation.
+  // Trigger two checks now: one to detect the failure and one to confirm it. Waiting for scheduled
+  // checks would be slower.
   const runCheck = () => callApi("POST", `/monitors/${id}/check`);
   const [alert] = await Promise.all([waitForWebhook(), runCheck().then(runCheck)]);
   assert.equal(alert.type, "incident.opened");
@@ -124,7 +126,10 @@ async function formShowsNewRegion(page) {
   await page.getByRole("checkbox", { name: "office", checked: false }).waitFor();
 }
 
-/** Mocks the check result, because no hostname reliably resolves to a private address. */
+/**
+ * The test needs a hostname that resolves to a private address. No real hostname does so reliably,
+ * so the check result is mocked.
+ */
 async function privateHostnamePromptsForNetwork(page) {
   const message =
     "db.internal resolves to an address that this agent's host does not allow ([egress])";

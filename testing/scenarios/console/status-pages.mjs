@@ -1,5 +1,5 @@
-// Tests maintenance windows, status pages and posts with real keystrokes. Wherever a form shows an
-// example, the test enters it, so that the examples are known to be valid.
+// Browser tests for maintenance windows, status pages and posts. The tests use real keystrokes.
+// They enter every example value that a form shows, which proves that the examples are valid.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -217,7 +217,10 @@ async function writePosts(page) {
   await submitAndWaitForClose(page, "Save");
 }
 
-/** Polls the public page, because its cache serves the old version while the new one renders. */
+/**
+ * Polls the public status page until `isReady` returns true. The server returns a cached version of
+ * the page while it renders the new version.
+ */
 async function waitForPublicPage(description, isReady) {
   const deadline = Date.now() + WAIT_OPTIONS.timeout;
   while (!(await isReady(await fetch(STATUS_PAGE_URL))))
@@ -268,7 +271,10 @@ async function checkPublicPage(page) {
   }
 }
 
-/** An exported page has no Content Security Policy, so it must be safe without one. */
+/**
+ * Scripts must not run even when the Content Security Policy is off, because an exported status
+ * page has no such policy.
+ */
 async function injectedScriptsDoNotRun() {
   const page = await browser.newPage({ bypassCSP: true });
   await page.goto(STATUS_PAGE_URL);
@@ -363,7 +369,10 @@ async function replaceLogo(page) {
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
 }
 
-/** With the browser's clock an hour ahead, an exported copy is stale, but the live page isn't. */
+/**
+ * Sets the browser's clock one hour ahead. An exported copy of the status page must then warn that
+ * it is out of date. The live page must not show that warning.
+ */
 async function exportedCopyExpires() {
   const context = await browser.newContext();
   await context.clock.setFixedTime(Date.now() + 3_600_000);

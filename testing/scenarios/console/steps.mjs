@@ -1,4 +1,4 @@
-// Provides test helpers that enter input as a user would, and read the results through the API.
+// Test helpers that enter input as a user would. Other helpers read the results through the API.
 import assert from "node:assert/strict";
 
 const { BASE, EMAIL, PASSWORD } = process.env;
@@ -32,7 +32,10 @@ export const listItems = async (path) => (await callApi("GET", path)).items;
 export const clickButton = (scope, name) =>
   scope.getByRole("button", { name, exact: true }).click();
 
-/** Clicks a button, and then the button with the same name in its confirmation dialog. */
+/**
+ * Clicks a button that opens a confirmation dialog. Then clicks the dialog's button of the same
+ * name.
+ */
 export async function clickAndConfirm(scope, name) {
   await clickButton(scope, name);
   await clickButton((scope.page?.() ?? scope).getByRole("alertdialog"), name);
@@ -45,7 +48,8 @@ export async function typeInto(scope, label, text) {
 
 /** Fills each form field with the example value in its `data-example` attribute. */
 export async function typeExamples(scope) {
-  // Resolve all handles first, because a field may drop `data-example` once it has a value.
+  // Find all fields before filling any, because a field may lose `data-example` once it has a
+  // value.
   for (const field of await scope.locator(".field[data-example]").elementHandles()) {
     const control = await field.$("input, textarea");
     const example = await field.getAttribute("data-example");

@@ -1,7 +1,7 @@
-// Checks that a team editor can set up alerting and acknowledge an alert, but is offered no actions
-// on another team's resources.
+// Checks that a team editor can set up alerting and acknowledge an alert. The console must not
+// offer that editor any actions on another team's resources.
 //
-// Any HTTP 403 is logged by the browser, which also fails the test.
+// The test also fails if any request returns HTTP 403, because the browser logs it as an error.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import {
@@ -68,7 +68,10 @@ async function createOtherTeamResources() {
   });
 }
 
-/** Waits until the user's role and `text` have loaded, because actions appear only then. */
+/**
+ * Checks that the page offers no write actions. Actions appear only after the user's role and the
+ * page's content have loaded, so this waits for the role and for `text` first.
+ */
 async function expectNoWriteActions(page, path, text) {
   const accountResponse = page.waitForResponse("**/api/v1/me");
   await page.goto(`${BASE}/ui${path}`);

@@ -1,4 +1,4 @@
-// Tests the console's forms for notification channels, routes, regions and bulk monitor edits.
+// Browser tests for notification channels, routes, regions and bulk monitor edits.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { gzipSync } from "node:zlib";
@@ -51,7 +51,10 @@ async function initialBundleIsSmall(page) {
   );
 }
 
-/** Uses the preview endpoint, which validates each example without storing or contacting it. */
+/**
+ * Validates the example settings of each channel type with the preview endpoint. That endpoint
+ * doesn't store the channel or contact the example address.
+ */
 async function channelExamplesAreAccepted(page) {
   await clickButton(page, "Add a channel");
   const form = page.locator("main form");

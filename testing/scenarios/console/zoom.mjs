@@ -2,7 +2,10 @@
 import assert from "node:assert/strict";
 import { WAIT_OPTIONS } from "./browser.mjs";
 
-/** The result list shows each check's actual start time, but is filtered by its scheduled time. */
+/**
+ * The API filters checks by their scheduled time, but the list shows their actual start time. A
+ * displayed time can therefore be outside the range by this much.
+ */
 const CHECK_START_TOLERANCE_MS = 1000;
 
 async function dragMouse(page, from, to, y) {

@@ -46,13 +46,19 @@ function summariseOrThrow({ changed, refused }: BulkUpdateResult, notes: string[
   return summary;
 }
 
-/** Returns a summary message. Throws if any monitor is rejected, but still updates the rest. */
+/**
+ * Returns a summary message. If the API rejects some monitors, this function updates the others and
+ * then throws.
+ */
 export const updateMonitors = async (
   ids: string[],
   change: Record<string, unknown>,
 ): Promise<string> => summariseOrThrow(await patchInBatches(ids, change));
 
-/** Sets the check interval and lowers any timeout that exceeds it. Skips heartbeat monitors. */
+/**
+ * Sets the check interval. If a monitor's timeout exceeds the new interval, the timeout is lowered
+ * too. Heartbeat monitors are skipped.
+ */
 export async function updateInterval(ids: string[], interval: string): Promise<string> {
   const monitors = live.value?.items;
   const eligibleIds = excludeHeartbeats(ids, monitors);

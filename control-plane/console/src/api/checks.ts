@@ -37,8 +37,8 @@ export async function loadLatestChecks(monitors: BoardItem[]): Promise<void> {
   ).catch(() => null);
   const updatedChecks = new Map(latestChecks.value);
 
-  // Skip monitors that have been requested again in the meantime. If the request failed, drop the
-  // cached checks so that they aren't shown as current.
+  // Skip a monitor if a newer request for its checks has started. If this request failed, drop the
+  // cached checks so that the console doesn't show them as current.
   for (const { id } of staleMonitors.filter(
     (monitor) => lastRequests.get(monitor.id)?.requestedAt === requestedAt,
   )) {

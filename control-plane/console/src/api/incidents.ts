@@ -1,5 +1,5 @@
-// Loads the open incidents, with one incident representing each group of related incidents. The
-// navigation bar and the dashboard share the result.
+// Loads the open incidents for the navigation bar and the dashboard. The list contains only one
+// incident from each group of related incidents.
 import { createContext } from "preact";
 import { useContext, useRef } from "preact/hooks";
 import { sharedCause } from "../incidents/summary";
@@ -9,8 +9,9 @@ import type { Incident, PageIncident } from "./types";
 const MAX_OPEN_INCIDENTS = 100;
 const REFRESH_SECONDS = 5;
 /**
- * The dashboard sends requests for each incident group, so these two limits cap the groups and
- * their total incidents. Monitors in any further groups are listed individually.
+ * The dashboard loads each incident group with a separate request. These two limits cap the number
+ * of groups and the total number of incidents in them. Beyond the limits, the dashboard lists
+ * monitors individually.
  */
 const MAX_LOADED_GROUPS = 8;
 const MAX_LOADED_MEMBERS = 2000;
@@ -30,8 +31,8 @@ export const OpenIncidentsContext = createContext<Pick<Loaded<PageIncident>, "da
 });
 
 /**
- * Returns the open incidents of the teams in `team`, a comma-separated list. An empty list selects
- * every team.
+ * Returns the open incidents of the selected teams. `team` is a comma-separated list of team names.
+ * An empty string selects every team.
  */
 export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data" | "error"> {
   const allIncidents = useContext(OpenIncidentsContext);
@@ -46,7 +47,7 @@ export function useTeamIncidents(team: string): Pick<Loaded<PageIncident>, "data
   return team ? teamIncidents : allIncidents;
 }
 
-/** Loads the unresolved members of the groups that the given incidents belong to. */
+/** Each primary incident represents a group. Loads the unresolved incidents in those groups. */
 export function useGroupMembers(primaryIncidents: Incident[]): Incident[] {
   let memberCount = 0;
   const groups = primaryIncidents
@@ -68,7 +69,7 @@ export function useGroupMembers(primaryIncidents: Incident[]): Incident[] {
 
   const { data, error } = useRead(key || null, fetchMembers, MEMBERS_REFRESH_SECONDS);
 
-  // Keep the previous members while a changed group loads, so that its row doesn't flicker.
+  // While the groups reload, keep their previous incidents so that the dashboard doesn't flicker.
   const latestMembers = useRef(NO_MEMBERS);
   latestMembers.current = !key || error ? NO_MEMBERS : (data ?? latestMembers.current);
   return latestMembers.current;

@@ -1,4 +1,4 @@
-// Loads the signed-in user, whose role determines which controls the console shows.
+// Loads the signed-in user. The user's role determines which controls the console shows.
 import { effect, signal } from "@preact/signals";
 import { type Team, canEdit, isTeamEditor } from "../auth/teams";
 import { answer, api, expired, signedIn } from "./client";
@@ -16,10 +16,13 @@ export const hasRole = (role: Role): boolean =>
 /** Whether the user may change a resource of this team. */
 export const mayEdit = (team: Team): boolean => canEdit(me.value, team);
 
-/** Whether the user may create resources, at least for their own teams. */
+/** Whether the user may create resources. A team editor may create them for their own teams. */
 export const mayCreate = (): boolean => hasRole("editor") || isTeamEditor(me.value);
 
-/** Whether the user may select a channel, secret or private region that belongs to `team`. */
+/**
+ * Whether the user may select a resource that belongs to `team`. This applies to channels, secrets
+ * and private regions.
+ */
 export const mayUse = (team: Team): boolean =>
   team === "*" || !isTeamEditor(me.value) || mayEdit(team);
 

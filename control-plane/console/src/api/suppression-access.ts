@@ -4,8 +4,8 @@ import { hasRole, mayEdit } from "./me";
 import type { Incident, MaintenanceWindow, Silence } from "./types";
 
 /**
- * Silencing a grouped incident can affect several teams. A team editor may therefore edit an
- * incident's silence only if the incident is ungrouped, and only from the incident's page.
+ * If an incident belongs to a group, its silence can affect several teams. A team editor may
+ * therefore edit only the silences of ungrouped incidents, and only on the incident's page.
  */
 export function mayEditSuppression(
   suppression: MaintenanceWindow | Silence,

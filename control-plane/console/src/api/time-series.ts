@@ -15,7 +15,7 @@ interface RangeQueryResult<T> {
   isLoading: boolean;
 }
 
-/** Call this for every request, so that a preset such as `24h` always ends at the current time. */
+/** A preset such as `24h` is relative to the current time, so call this again for every request. */
 function toRangeParams(range: TimeRange): { from: string; to?: string } {
   const { from, to } = toPeriod(range, now());
   return {
@@ -24,7 +24,10 @@ function toRangeParams(range: TimeRange): { from: string; to?: string } {
   };
 }
 
-/** Keeps the previous data while loading, so that a chart doesn't lose focus when zooming. */
+/**
+ * Returns the previous data while a new range loads. The chart then stays on screen during a zoom,
+ * and keeps the keyboard focus.
+ */
 function useRangeQuery<T>(key: unknown[], fetchData: () => Promise<T>): RangeQueryResult<T> {
   const { data, isCurrent, error } = useRead(JSON.stringify(key), fetchData, REFRESH_SECONDS);
   const lastData = useRef<T | undefined>(undefined);

@@ -1,5 +1,5 @@
-// Ends every silence that suppresses an incident. Several can overlap, but the API reports only one
-// at a time.
+// Ends every silence that suppresses an incident. An incident can have several silences, but the
+// API reports only one of them at a time.
 import { answer, api, byId } from "./client";
 import { all } from "./load";
 import { mayEditSuppression } from "./suppression-access";
@@ -22,8 +22,8 @@ function coversOnlyIncident(
 }
 
 /**
- * Ends the incident's silences. A silence that also covers other monitors or incidents is only
- * ended if `confirmShared` resolves to true.
+ * Ends the incident's silences. Some silences also cover other monitors or incidents. Such a
+ * silence is ended only if `confirmShared` resolves to true.
  */
 export async function unsilenceIncident(
   incident: Incident,
@@ -33,7 +33,8 @@ export async function unsilenceIncident(
     mayEditSuppression(silence, incident),
   );
 
-  // A team editor's silence for a group lists only the monitors of that editor's teams.
+  // When a team editor silences an incident group, the silence lists only the monitors of that
+  // editor's teams. Load the names of those monitors in order to recognise such a silence.
   const { own_teams, subjects = [] } = await answer(
     api.GET("/incidents/{id}/follow-ups", byId(incident.id)),
   );

@@ -12,13 +12,16 @@ export const mayRotateSecret = (
   secret: Pick<Secret, "source" | "team">,
 ): boolean => !secret.source && canEdit(me, secret.team);
 
-/** Whether `me`, who must be an admin or owner, may remove `user` or change their role. */
+/** Whether `me` may remove `user` or change their role. Assumes that `me` is an admin or owner. */
 export const mayManageUser = (
   me: Pick<Me, "id" | "role">,
   user: Pick<Member, "id" | "role">,
 ): boolean => user.id !== me.id && (user.role !== "owner" || me.role === "owner");
 
-/** Only other users' tokens can be taken over. `ownerEmail` is unset if the owner was removed. */
+/**
+ * A user can only take over a token that they don't already own. `ownerEmail` is unset if the
+ * token's owner was removed.
+ */
 export const mayTakeOverToken = (
   me: Pick<Me, "email"> | undefined,
   ownerEmail: string | null | undefined,

@@ -1,11 +1,12 @@
-// Returns to the requested page after single sign-on, which always redirects to the dashboard.
+// Single sign-on always redirects to the dashboard. This module remembers which page the user
+// requested, and returns to that page after sign-in.
 import { signedIn } from "../api/client";
 import { href, path, query, readdress } from "../routes";
 
 const RETURN_URL_STORAGE_KEY = "hyperverge-return-to";
 
 export function rememberPage(): void {
-  // A retry after a failed sign-in keeps the page from the first attempt.
+  // The user is retrying after a failed sign-in. Keep the page that the first attempt stored.
   if (query.value.has("refused")) return;
 
   // Don't return to the invitation page, because signing in consumes the invitation.

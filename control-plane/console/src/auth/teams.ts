@@ -19,9 +19,7 @@ export const channelTeam = (channel: Pick<Channel, "default" | "team"> | undefin
 export const describeRole = (user: Member): string =>
   isTeamEditor(user) ? `team editor for ${user.teams?.join(", ")}` : user.role;
 
-/**
- * The path of the field that specifies the team, for each kind of resource in a configuration file.
- */
+/** Maps each kind of resource in a configuration file to the path of its team field. */
 const TEAM_FIELD_PATHS: Record<string, string[]> = {
   Monitor: ["labels", "team"],
   Channel: ["team"],
@@ -36,7 +34,7 @@ function withDefaultTeam(value: unknown, [key, ...rest]: string[], team: string)
   return { ...fields, [key]: withDefaultTeam(fields[key], rest, team) };
 }
 
-/** Assigns an imported resource to `team`, unless it specifies a team. */
+/** Assigns an imported resource to `team`. A resource that already has a team is unchanged. */
 export const assignTeam = <T extends Record<string, unknown>>(resource: T, team: Team): T =>
   team
     ? (withDefaultTeam(resource, TEAM_FIELD_PATHS[String(resource.kind)] ?? [], team) as T)

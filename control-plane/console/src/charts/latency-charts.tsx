@@ -22,7 +22,7 @@ import {
 interface ChartProps {
   series: MonitorSeries;
   regionStats: RegionFigures[];
-  /** The region whose baseline and timing breakdown are shown. */
+  /** The charts show the baseline and timing breakdown of this region. */
   selected: RegionFigures;
 }
 

@@ -9,7 +9,7 @@ import { PHASES } from "../words";
 const REGION_COLOUR_COUNT = 6;
 /** Five dash patterns combined with six colours give 30 regions distinct line styles. */
 const DASH_PATTERNS = ["none", "7 4", "1 4", "12 4 1 4", "3 6"];
-/** Keeps a short slowdown or failure visible in a long range. */
+/** A minimum width, so that a short slowdown or failure stays visible in a long time range. */
 const MIN_STRIPE_VIEWBOX_WIDTH = 3;
 const FAILURE_MARK_VIEWBOX_HEIGHT = 30;
 
@@ -32,7 +32,7 @@ interface LineProps {
   scale: Scale;
 }
 
-/** Draws one region's response times. The line breaks at intervals without a successful check. */
+/** Draws one region's response times. The line has a gap wherever no check succeeded. */
 export const RegionLine = memo(
   ({ points, quantile, regionIndex, isSelected, scale }: LineProps): JSX.Element => {
     const segments = points.map((point, step) => {
@@ -85,7 +85,8 @@ interface BaselineLimitLineProps {
 }
 
 /**
- * Draws only the baseline's upper limit, because a filled band is hard to see over stacked areas.
+ * Draws a line at the upper limit of the normal response time (the baseline). A filled band would
+ * be hard to see on top of the stacked areas.
  */
 export const BaselineLimitLine = ({ band, scale }: BaselineLimitLineProps): JSX.Element => (
   <path class="limit" d={`M0 ${scale.y(band.limit)}H${VIEWBOX_SIZE}`} />

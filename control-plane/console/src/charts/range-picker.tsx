@@ -12,7 +12,10 @@ const RANGE_OPTIONS = [
   ["custom", "Custom"] as const,
 ];
 
-/** Stores the range in the URL and resets pagination, because a cursor only fits its own range. */
+/**
+ * Stores the time range in the URL. Also resets pagination, because the pagination cursor is only
+ * valid for the previous range.
+ */
 export const setTimeRange = (range: TimeRange): void =>
   narrow({ range: null, from: null, to: null, cursor: null, ...toRangeQuery(range) });
 

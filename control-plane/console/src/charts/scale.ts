@@ -6,8 +6,8 @@ import type { Period } from "./time-range";
 export const VIEWBOX_SIZE = 1000;
 const Y_TICK_COUNT = 4;
 /**
- * The y-axis is logarithmic if the highest value exceeds the lowest by more than this factor, so
- * that one slow region doesn't flatten the other lines.
+ * The y-axis becomes logarithmic when the ratio of the highest to the lowest value exceeds this
+ * threshold. On a linear axis, one slow region would flatten the lines of the other regions.
  */
 const LOG_SCALE_THRESHOLD_RATIO = 15;
 

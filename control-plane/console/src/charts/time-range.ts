@@ -1,4 +1,5 @@
-// Parses a page's time range, which is stored in the URL as `range=7d` or as `from` and `to`.
+// Parses a page's time range from the URL. The URL contains either a preset, such as `range=7d`, or
+// the parameters `from` and `to`.
 import { milliseconds } from "../time";
 
 export const RANGE_PRESETS = ["15m", "1h", "24h", "7d", "30d", "90d"] as const;
@@ -13,7 +14,7 @@ export interface Period {
 /** Presets are relative, and always end at the current time. */
 export type TimeRange = Preset | Period;
 
-/** The shortest period that a chart can zoom in to, which is the API's finest resolution. */
+/** The shortest period that a chart can zoom in to. This equals the API's finest resolution. */
 const MIN_PERIOD_MS = 5000;
 
 /** Parses Unix milliseconds or an RFC 3339 timestamp. Returns NaN if the text is invalid. */
@@ -38,7 +39,8 @@ export const toRangeQuery = (range: TimeRange): Record<string, string> =>
   typeof range === "string" ? { range } : { from: String(range.from), to: String(range.to) };
 
 /**
- * Returns a period centred on `middle`, shifted if necessary so that it doesn't end after `now`.
+ * Returns a period centred on `middle`. If the period would end in the future, it is shifted to end
+ * at `now`.
  */
 export function periodAround(middle: number, durationMs: number, now: number): Period {
   const clampedMs = Math.max(MIN_PERIOD_MS, Math.round(durationMs));
@@ -46,6 +48,6 @@ export function periodAround(middle: number, durationMs: number, now: number): P
   return { from: to - clampedMs, to };
 }
 
-/** The period between two times, in either order. */
+/** Returns the period between two timestamps. Either timestamp may be the earlier one. */
 export const periodBetween = (first: number, second: number, now: number): Period =>
   periodAround((first + second) / 2, Math.abs(second - first), now);

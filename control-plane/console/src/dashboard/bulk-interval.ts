@@ -5,7 +5,10 @@ import type { FieldProblem } from "../api/types";
 export const timeoutExceedsInterval = ({ errors }: { errors: FieldProblem[] }): boolean =>
   errors.some(({ field, rule }) => field === "timeout" && rule.includes("the interval"));
 
-/** Removes the IDs of heartbeat monitors, and of monitors whose type hasn't loaded yet. */
+/**
+ * Removes the IDs of heartbeat monitors. Also removes the IDs of monitors that haven't loaded yet,
+ * because their type is unknown.
+ */
 export const excludeHeartbeats = (
   ids: string[],
   monitors?: ReadonlyMap<string, { kind: string }>,

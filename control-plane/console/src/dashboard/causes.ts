@@ -1,4 +1,4 @@
-// Collapses monitors that fail for the same reason into one expandable row of the dashboard.
+// When several monitors fail for the same reason, the dashboard shows them as one expandable row.
 import { group } from "d3-array";
 import type { BoardItem, GroupReference, Incident } from "../api/types";
 
@@ -10,8 +10,9 @@ export interface CauseGroup {
 }
 
 /**
- * Replaces monitors in the same incident group with one row, at the first monitor's position.
- * `expanded` contains the IDs of the groups whose monitors are listed below that row.
+ * Replaces the monitors of each incident group with one group row. The group row takes the position
+ * of the group's first monitor. If a group's ID is in `expanded`, its monitors are listed below the
+ * group row.
  */
 export function collapseByCause(
   items: BoardItem[],

@@ -1,8 +1,11 @@
-// Converts the API's monitor counts into the disjoint states that the console shows.
+// Converts the API's monitor counts for display, so that each monitor is counted in only one state.
 import type { BoardCounts } from "../api/types";
 import type { State } from "../words";
 
-/** Subtracts unconfirmed failures from `up`, because the API includes them in both counts. */
+/**
+ * The API counts a monitor with an unconfirmed failure twice: in `failing_unconfirmed` and in `up`.
+ * This function counts that monitor only as `failing`.
+ */
 export function countsByState({
   down,
   degraded,

@@ -1,5 +1,5 @@
-// Tells the user that some history is sample data. The demo's `generate-past` command creates that
-// history for monitors with the label `past:generated`.
+// Tells the user that some history is sample data. The demo's `generate-past` command creates the
+// sample data for every monitor with the label `past:generated`.
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { plural } from "../time";

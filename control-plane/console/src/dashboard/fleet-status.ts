@@ -10,8 +10,8 @@ import { filterBoardByTeams, filterDifferencesByMonitors } from "./teams";
 
 const REFRESH_SECONDS = 5;
 /**
- * The API's maximum page size. Agents and channels after the first page aren't loaded, but their
- * problems still appear as incidents.
+ * The API's maximum page size. The dashboard loads only the first page of agents and channels. If
+ * an agent or channel on a later page fails, its incident still appears.
  */
 export const MAX_PAGE_SIZE = 200;
 

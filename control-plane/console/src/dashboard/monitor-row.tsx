@@ -89,11 +89,15 @@ interface MonitorRowProps {
   layout: RowLayout;
   hasColumns: boolean;
   /**
-   * Text such as `Down for 3m`. It is a separate prop because it changes even when `item` doesn't.
+   * Text such as `Down for 3m`. The duration grows even while `item` is unchanged, so the text must
+   * be a separate prop.
    */
   statusText: string;
   regions: string[];
-  /** Comma-separated rather than an array, so that `memo` can compare it by value. */
+  /**
+   * The names of the slow regions, separated by commas. `memo` can compare a string by value, but
+   * not an array.
+   */
   slowRegions: string;
   slowSince: number;
   isSelected: boolean;
@@ -177,8 +181,9 @@ export const MonitorRow = memo(
 );
 
 /**
- * Shows the 90-day uptime, and also the check success rate if that is lower. They differ because
- * uptime ignores failures in too few regions to mark the monitor as down.
+ * Shows the 90-day uptime. Also shows the percentage of successful checks, if that is lower. The
+ * two can differ because a failed check only reduces uptime when enough regions fail to mark the
+ * monitor as down.
  */
 function UptimeSummary({ history: { uptime, checks } }: { history: MonitorHistory }): JSX.Element {
   const uptimeRatio = uptime["90"];

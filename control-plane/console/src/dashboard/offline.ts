@@ -1,15 +1,21 @@
-// Shows offline regions as having no data. The API keeps reporting a region's last state for a
-// while after its agents disconnect, which would otherwise appear as up.
+// Shows offline regions as having no data. After a region's agents disconnect, the API keeps
+// reporting the region's last state for a while. An offline region could otherwise appear to be up.
 import { group } from "d3-array";
 import type { Live } from "../api/board";
 import type { Agent, BoardItem, BoardSeat, RegionFigures } from "../api/types";
 
-/** Maps each region whose agents are all offline to the time of its last heartbeat. */
+/**
+ * Maps each offline region to the time of its last heartbeat. A region is offline if all of its
+ * agents are offline.
+ */
 export type OfflineRegions = Map<string, string>;
 
 const OFFLINE_STATUS: BoardSeat = { state: "unknown", reason: "silent" };
 
-/** Ignores draining agents and idle ephemeral agents, which are expected to disconnect. */
+/**
+ * Draining agents and idle ephemeral agents are expected to disconnect, so they never count as
+ * offline.
+ */
 export const isOffline = (agent: Agent): boolean =>
   Boolean(agent.lost_at) && !agent.draining && !(agent.ephemeral && !agent.monitors);
 

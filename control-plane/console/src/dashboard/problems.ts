@@ -24,12 +24,15 @@ import { isOffline } from "./offline";
 import type { RegionSummary } from "./region-summary";
 
 /**
- * If more regions than this are failing, the banner omits their names. The incident's summary still
- * says how many there are.
+ * A banner lists the names of at most this many failing regions. With more regions, the banner
+ * shows only the count from the incident's summary.
  */
 const MAX_REGION_NAMES = 6;
 const MIN_FAILURES_PER_HOST_BANNER = 3;
-/** The kinds of incident whose summary can be capitalised, because it never starts with a name. */
+/**
+ * The summaries of these incident kinds never start with a resource name, so they are safe to
+ * capitalise.
+ */
 const KINDS_WITH_CAPITALISED_SUMMARY = ["agent", "region", "database"];
 
 export interface ActiveProblem {
@@ -40,7 +43,7 @@ export interface ActiveProblem {
   /** Details such as the affected regions and the notification status. */
   notes: string[];
   since?: string | null;
-  /** The IDs of the affected monitors or other subjects. */
+  /** The IDs of the affected resources, such as monitors. */
   subjectIds?: string[];
   /** The console path that the banner links to. */
   to: string;
@@ -48,9 +51,9 @@ export interface ActiveProblem {
 
 export interface ProblemSources {
   counts: BoardCounts;
-  /** The open incidents, with one incident representing each group. */
+  /** The open incidents. The list contains only one incident from each group. */
   incidents: Incident[];
-  /** The unresolved incidents in those groups, as far as they have loaded. */
+  /** The unresolved incidents that belong to an incident group. May be incomplete while loading. */
   members?: Incident[];
   agents: Agent[];
   channels: Channel[];
@@ -73,7 +76,8 @@ export function incidentToProblem(incident: Incident, monitor?: BoardItem): Acti
     to: `/incidents/${incident.id}`,
   };
 
-  // A channel's summary has a duration that goes stale, so only the delivery error is shown.
+  // For a failing channel, prefer the delivery error to the incident's summary. The summary
+  // contains a duration, which soon goes out of date.
   if (subject.kind === "channel") {
     return {
       ...commonFields,
@@ -144,7 +148,10 @@ function incidentOrGroupToProblem(incident: Incident, sources: ProblemSources): 
     : incidentToProblem(incident, sources.monitors?.get(incident.subject.id));
 }
 
-/** Returns the monitor's host if the incident may still join a group, or else an empty string. */
+/**
+ * Returns the monitor's host if the server may still add the incident to a group. Otherwise returns
+ * an empty string.
+ */
 function hostAwaitingGrouping(
   { group, notified, acknowledged_by, subject }: Incident,
   { monitors }: ProblemSources,
@@ -156,8 +163,8 @@ function hostAwaitingGrouping(
 }
 
 /**
- * Converts incidents into banners. The server doesn't group incidents until their alert is due, so
- * until then identical failures on one host are merged into one banner here.
+ * Converts incidents into banners. The server groups related incidents only when their alert is
+ * due. Until then, this function merges identical failures on the same host into one banner.
  */
 function incidentsToProblems(incidents: Incident[], sources: ProblemSources): ActiveProblem[] {
   return flatGroup(
@@ -186,7 +193,7 @@ function incidentsToProblems(incidents: Incident[], sources: ProblemSources): Ac
   });
 }
 
-/** Counts the monitors with this verdict that an incident's banner covers. */
+/** Returns how many monitors with the given verdict are represented by this incident's banner. */
 function countCoveredMonitors(
   incident: Incident,
   verdict: "down" | "degraded",
@@ -203,8 +210,8 @@ function countCoveredMonitors(
 }
 
 /**
- * Returns all active problems, starting with unacknowledged outages. Offline agents and failing
- * channels are included immediately, without waiting for their incidents to open.
+ * Returns all active problems, with unacknowledged outages first. An offline agent or a failing
+ * channel is listed immediately, even before its incident opens.
  */
 export function listActiveProblems(sources: ProblemSources): ActiveProblem[] {
   const { counts, incidents, agents, channels } = sources;
@@ -263,7 +270,10 @@ export function listActiveProblems(sources: ProblemSources): ActiveProblem[] {
   );
 }
 
-/** The status to show when there are no active problems. Missing data never counts as up. */
+/**
+ * Returns the status to show when there are no active problems. If data is missing, the status is
+ * never `up`.
+ */
 export function getOverallStatus(
   counts: BoardCounts,
   regions: RegionSummary[],

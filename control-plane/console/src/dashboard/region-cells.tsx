@@ -27,8 +27,8 @@ const toDisplayedState = (regionStatus: BoardSeat): State =>
   shownState(toState(regionStatus.state), regionStatus.failing_unconfirmed);
 
 /**
- * Whether a cell shows the response time, which it does for healthy and slow regions. Other cells
- * show the failure reason, such as an expiring certificate.
+ * Whether a region's cell shows the response time. This is true for healthy and slow regions. Other
+ * cells show the failure reason, such as an expiring certificate.
  */
 const showsResponseTime = (regionStatus: BoardSeat): boolean =>
   toDisplayedState(regionStatus) === "up" ||
@@ -129,7 +129,10 @@ export function RegionCells({ item, regions, slowRegions }: RegionCellsProps): J
   return <>{cells}</>;
 }
 
-/** Lists unhealthy regions, worst first. If all regions are healthy, shows their response times. */
+/**
+ * Lists the unhealthy regions, worst first. If every region is healthy, the list shows response
+ * times instead.
+ */
 export function CompactRegionList({ item, regions, slowRegions }: RegionCellsProps): JSX.Element {
   const sharedFailure = findSharedFailure(item);
   if (sharedFailure || !item.enabled) {

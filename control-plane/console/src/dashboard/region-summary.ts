@@ -21,11 +21,13 @@ export interface RegionSummaryInput {
   items: Iterable<BoardItem>;
   agents: Agent[];
   differences: RegionDifference[];
-  /** Whether all data has loaded and is up to date. If not, no region is shown as up. */
+  /**
+   * Whether all data has loaded and is up to date. While this is false, no region is shown as up.
+   */
   isComplete: boolean;
 }
 
-/** The number of enabled monitors in each state in one region. */
+/** Counts one region's enabled monitors by state. */
 interface RegionTally {
   name: string;
   up: number;
@@ -79,7 +81,7 @@ function tallyRegions({ regions, items }: RegionSummaryInput): RegionTally[] {
   return tallies;
 }
 
-/** Conditions are tested in order of severity, so the summary describes the worst problem. */
+/** Summarises the region's worst problem. The conditions below are ordered by severity. */
 function summariseRegion(
   { name, up, failing, awaiting, degraded, down, unknown, durations }: RegionTally,
   { agents, differences, isComplete }: RegionSummaryInput,

@@ -1,7 +1,10 @@
 // Sorts the monitor list. The order is kept in the URL, such as `sort=name` or `sort=-uptime`.
 import type { BoardItem } from "../api/types";
 
-/** Uptime is loaded in batches, so sorting a longer list would take too many requests. */
+/**
+ * Sorting by uptime needs every monitor's uptime, which is loaded in batches. A list longer than
+ * this would take too many requests.
+ */
 export const MAX_MONITORS_FOR_UPTIME_SORT = 1000;
 
 export interface SortOrder {
@@ -15,7 +18,10 @@ export const parseSortOrder = (text: string): SortOrder => ({
   isDescending: text.startsWith("-"),
 });
 
-/** Returns the `sort` parameter after a column is clicked. The first click sorts worst first. */
+/**
+ * Returns the new `sort` URL parameter when the user clicks a column header. The first click puts
+ * the worst values first.
+ */
 export function nextSortParam(current: SortOrder, column: string): string | null {
   const isDescending =
     current.column === column ? !current.isDescending : column.startsWith("region:");
@@ -25,14 +31,15 @@ export function nextSortParam(current: SortOrder, column: string): string | null
 export const nameKey = ({ title, name }: BoardItem): string => title?.toLowerCase() ?? name;
 
 /**
- * Compares with `<` and `>`, which is much faster than `localeCompare` and sufficient for ASCII.
+ * Compares with `<` and `>`. These operators are much faster than `localeCompare`, and are
+ * sufficient for ASCII text.
  */
 export function compare<T extends string | number>(a: T, b: T): number {
   if (a < b) return -1;
   return a > b ? 1 : 0;
 }
 
-/** Failed checks sort as the slowest. */
+/** Returns `Infinity` if the region is down, so that the monitor sorts as the slowest. */
 function responseTimeInRegion(
   { enabled, seats }: BoardItem,
   regionIndex: number,
@@ -56,7 +63,10 @@ function sortKeyForColumn(
   return regionIndex >= 0 ? (item) => responseTimeInRegion(item, regionIndex) : null;
 }
 
-/** `items` must already be sorted by status, which breaks ties. Missing values sort last. */
+/**
+ * `items` must already be sorted by status, because ties keep their existing order. Monitors
+ * without a value in the column come last.
+ */
 export function sortMonitors(
   items: BoardItem[],
   { column, isDescending }: SortOrder,

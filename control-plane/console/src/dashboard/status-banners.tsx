@@ -1,4 +1,4 @@
-// The banners at the top of the dashboard, which show active problems or the overall status.
+// The banners at the top of the dashboard. They show active problems or the overall status.
 import { CircleCheck, CircleDashed, OctagonX, TriangleAlert } from "lucide-preact";
 import type { JSX } from "preact";
 import { live } from "../api/board";
@@ -50,8 +50,8 @@ export function StatusBanners({
   const error = [incidents, channels, agents].find((request) => request.error)?.error;
   const isLoading = !live.value || requests.some((request) => !request.data && !request.error);
 
-  // A region's failure or response mismatch is hidden if the visible banners already cover every
-  // monitor that it affects.
+  // Avoid reporting a problem twice. If the visible banners already cover all affected monitors,
+  // hide the region's failure or response mismatch.
   const isCoveredByBanners = ({ kind, monitors }: RegionDifference): boolean => {
     const banners = problems
       .slice(0, MAX_BANNERS)

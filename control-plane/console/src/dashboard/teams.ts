@@ -28,8 +28,8 @@ export function filterBoardByTeams<
 }
 
 /**
- * Drops regional problems that affect none of `monitors`. Problems with a truncated monitor list
- * are kept, because they might be relevant.
+ * Keeps the regional problems that affect at least one of `monitors`. A problem is also kept if the
+ * API truncated its monitor list, because an omitted monitor might match.
  */
 export const filterDifferencesByMonitors = (
   page: PageRegionDifference,

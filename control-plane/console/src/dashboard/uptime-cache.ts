@@ -1,7 +1,7 @@
 // Decides when a monitor's cached uptime must be reloaded.
 
 const CACHE_TTL_MS = 120_000;
-/** Uptime is reloaded sooner while a region is failing, because every check changes it. */
+/** The cache expires sooner while a region is failing, because each check then changes uptime. */
 const CACHE_TTL_WHILE_FAILING_MS = 15_000;
 
 interface VerdictState {
@@ -9,7 +9,7 @@ interface VerdictState {
   since: string;
 }
 
-/** When a monitor's uptime was requested, and the monitor's verdict at that time. */
+/** Records when a monitor's uptime was requested, and what its verdict was at that time. */
 export interface UptimeRequest extends VerdictState {
   at: number;
 }

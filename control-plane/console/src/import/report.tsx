@@ -1,5 +1,5 @@
-// Shows an import's warnings and skipped entries, grouped by cause. Also provides the fields for
-// entering missing values and allowing write requests.
+// Shows an import's warnings and skipped entries, grouped by cause. The user can also enter missing
+// values here, and allow write requests.
 import type { JSX } from "preact";
 import type { ImportCause, ImportEffect } from "../api/types";
 import type { ImportDraft } from "./request";

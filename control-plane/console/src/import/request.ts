@@ -19,7 +19,10 @@ export const DEFAULT_IMPORT_OPTIONS = {
   checksContentType: true,
   hasAllMethods: false,
   allowedWrites: [] as string[],
-  /** Values entered for parameters that the preview reported as missing, keyed by name. */
+  /**
+   * The import preview can report missing parameters. This maps the name of each missing parameter
+   * to the value that the user entered.
+   */
   requestedValues: new Map<string, string>(),
 };
 

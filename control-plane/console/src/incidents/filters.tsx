@@ -86,8 +86,8 @@ export const IncidentFilters = (): JSX.Element => (
 );
 
 /**
- * Applies the filter on Enter or blur, because a partly typed label would search the whole history
- * and match nothing.
+ * Applies the filter only when the user presses Enter or leaves the field. A partly typed label
+ * matches nothing, so the API would search the whole history in vain.
  */
 function LabelFilter({ value }: { value: string }): JSX.Element {
   const [draft, setDraft] = useState(value);

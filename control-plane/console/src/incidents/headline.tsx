@@ -45,7 +45,10 @@ function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
   ) : null;
 }
 
-/** Shows the target as a link if it is an HTTP URL without placeholders or redacted secrets. */
+/**
+ * Shows the monitor's target. An HTTP URL becomes a link, unless it contains a placeholder or a
+ * redacted secret.
+ */
 function MonitorTarget({ target }: { target: string }): JSX.Element {
   const isLink = /^https?:\/\//i.test(target) && !/\{\{|__redacted__|\*\*\*/.test(target);
   return (

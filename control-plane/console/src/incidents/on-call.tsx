@@ -24,7 +24,7 @@ interface IncidentActionProps {
   incident: Incident;
   /** Whether the actions apply to the incident's whole group. */
   isGroup?: boolean;
-  /** Describes the incidents that a group action affects. Undefined while loading. */
+  /** Lists what an action on the whole incident group would affect. Undefined while loading. */
   scopeDescription?: string | undefined;
   /** The team that owns the incident. It determines who may acknowledge or silence the incident. */
   team?: Team;
@@ -50,7 +50,10 @@ const ActionCard = ({ icon: Icon, title, isActive, children }: ActionCardProps):
 const describeGroupScope = (): string =>
   isTeamEditor(me.value) ? "your teams' incidents in this group" : "the whole group";
 
-/** Lists the monitors and channels that acknowledging or silencing a group affects. */
+/**
+ * Lists the monitors and channels that are affected when the user acknowledges or silences an
+ * incident group.
+ */
 function describeActionScope(
   { unacknowledged, acknowledged, subjects = [], alerted_channels = [] }: IncidentFollowUps,
   maxNames?: number,
@@ -62,8 +65,8 @@ function describeActionScope(
 }
 
 /**
- * Asks for confirmation if an action affects several incidents. Reloads the group first, because it
- * may have grown.
+ * Asks for confirmation if the action affects several incidents. The incident's group is reloaded
+ * first, because more incidents may have joined it.
  */
 async function confirmGroupAction(
   incident: Incident,
@@ -85,15 +88,16 @@ async function confirmGroupAction(
 }
 
 /**
- * Shows the acknowledge, silence and escalation cards. For a group's primary incident, they stay
- * visible until every incident in the group is resolved.
+ * Shows the cards for acknowledging, silencing and escalation. On the page of a group's primary
+ * incident, the cards stay visible until every incident in the group is resolved.
  */
 export function OnCallPanel({
   incident,
   followUps: { data, error },
   reload,
 }: IncidentActionProps & { followUps: Loaded<IncidentFollowUps> }): JSX.Element | null {
-  // Use the incident's own state while loading, so that the buttons appear immediately.
+  // Until the API returns the counts for the whole group, count only this incident. The buttons can
+  // then appear immediately.
   const { unacknowledged, acknowledged } = data ?? {
     unacknowledged: Number(incident.state === "open"),
     acknowledged: Number(incident.state === "acknowledged"),

@@ -20,7 +20,7 @@ export type IncidentQuery = Partial<
 >;
 
 /**
- * Returns the midnight that is `daysLater` days after the start of `date`, or undefined if the date
+ * Adds `daysLater` days to `date`, and returns the start of that day. Returns undefined if `date`
  * is invalid.
  */
 function midnightTimestamp(

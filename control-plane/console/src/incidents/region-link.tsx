@@ -5,7 +5,7 @@ import type { Incident } from "../api/types";
 import { periodAround, toRangeQuery } from "../charts/time-range";
 import { href, regionHref } from "../routes";
 
-/** The length of the linked time range, as a multiple of the incident's duration. */
+/** The link opens a time range that is this many times as long as the incident. */
 const ZOOM_OUT_FACTOR = 3;
 
 interface RegionLinkProps {
@@ -21,7 +21,8 @@ export function RegionLink({ incident, class: className }: RegionLinkProps): JSX
     resolved_at ? periodAround((from + to) / 2, (to - from) * ZOOM_OUT_FACTOR, now()) : "24h",
   );
 
-  // A latency incident's subject ID starts with the region's ID, so the link survives a rename.
+  // The subject ID of a latency incident starts with the region's ID. Link to that ID, so that the
+  // link still works if the region is renamed.
   const [region = ""] = subject.id.split("/");
   if (region === "all") {
     return (

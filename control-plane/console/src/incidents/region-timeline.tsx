@@ -28,7 +28,10 @@ const MAX_NOTIFICATION_PINS = 3;
 const PIN_WIDTH_PX = 22;
 const START_VIEW_PADDING_MS = 30_000;
 
-/** Returns a marker's CSS `left`, shifted so that markers don't overlap or overflow the chart. */
+/**
+ * Returns the CSS `left` value for a marker. The marker is shifted if it would overlap another
+ * marker or overflow the chart.
+ */
 function pinLeftOffset(positions: number[], index: number): string {
   const minOffsets = positions
     .slice(0, index + 1)
@@ -78,7 +81,8 @@ export function RegionTimeline({ lanes, startedAt }: RegionTimelineProps): JSX.E
   );
   const positions = visibleMilestones.map((milestone) => toPercent(milestone.at));
 
-  // If every failing region has the same error, omit the error: the headline already shows it.
+  // If every failing region has the same error, the timeline omits the error, because the page's
+  // headline already shows it.
   const errors = lanes.regions.flatMap(({ spans }) =>
     spans
       .filter((segment) => segment.state === "down")

@@ -30,14 +30,16 @@ interface IncidentRowsProps {
   isCollapsed: boolean;
 }
 
-/** If `isCollapsed`, each incident represents its whole group. */
+/**
+ * If `isCollapsed` is true, an incident that belongs to a group is shown as a row for the group.
+ */
 export const IncidentRows = ({ incidents, isCollapsed }: IncidentRowsProps): JSX.Element => (
   <ul class="lines">
     {incidents.map((incident) => {
       const group = isCollapsed && sharedCause(incident);
 
-      // A filter can match a resolved incident whose group is still open. Show that incident as a
-      // single row rather than as the group.
+      // A filter can match a resolved incident while the rest of its group is still open. In that
+      // case, show a row for the incident instead of a row for the group.
       const representsGroup = group && (group.state === "resolved" || !incident.resolved_at);
 
       return representsGroup ? (

@@ -32,8 +32,9 @@ const BADGE_TEXT_BY_RESOLUTION: Record<string, string> = {
 };
 
 /**
- * Returns the status to display. An open incident is at least `degraded`, even if its monitor is up
- * because too few regions are failing or because it is flapping.
+ * Returns the status to display for an incident. A monitor can be up while its incident is open,
+ * for example if too few regions are failing or if the monitor is flapping. Such an incident is
+ * shown as `degraded`.
  */
 export function incidentState({
   resolved_at,
@@ -87,7 +88,10 @@ export const sharedCause = ({ group }: Incident): GroupReference | undefined =>
 /** Returns a key that is shared by all incidents in the same group. */
 export const causeKey = (incident: Incident): string => incident.group?.id ?? incident.id;
 
-/** A group links to its primary incident, where it can be acknowledged and silenced as a whole. */
+/**
+ * Returns the path of the group's primary incident, or of the incident itself if it has no group.
+ * On the primary incident's page, the user can acknowledge or silence the whole group.
+ */
 export const primaryIncidentPath = (incident: Incident): string =>
   `/incidents/${sharedCause(incident)?.lead ?? incident.id}`;
 
@@ -111,7 +115,7 @@ function describeMissingAlert(incident: Incident): string {
     : "No alert sent yet";
 }
 
-/** Describes whether an incident has been alerted, acknowledged and suppressed. */
+/** Describes whether an alert was sent, and whether the incident is acknowledged or suppressed. */
 export function describeNotificationState(
   incident: Incident,
   suppressedUntil?: string | null,
@@ -143,8 +147,9 @@ export function describeGroupNotificationState(
 }
 
 /**
- * Returns the group's summary while it is open. The summary describes an ongoing failure, so a
- * resolved group gets a neutral title such as "3 related incidents".
+ * Returns the title of an incident group. An open group uses its summary as the title. A summary
+ * describes an ongoing failure, so a resolved group gets a neutral title instead, such as "3
+ * related incidents".
  */
 export function groupTitle({ state, summary, cause, incident_count = 0 }: GroupReference): string {
   if (state !== "resolved") return summary;
@@ -152,7 +157,10 @@ export function groupTitle({ state, summary, cause, incident_count = 0 }: GroupR
   return `${incident_count} related incidents${label ? ` (${label} ${cause.value})` : ""}`;
 }
 
-/** Returns the pings from the last success before the incident until its end, newest first. */
+/**
+ * Returns the heartbeat pings during an incident, newest first. Also includes the last successful
+ * ping before the incident.
+ */
 export function pingsDuringIncident(
   { started_at, resolved_at }: Pick<Incident, "started_at" | "resolved_at">,
   pings: JobReport[],
@@ -170,7 +178,8 @@ export const acknowledgerName = ({ acknowledged_by: user }: Incident): string =>
   user?.name ?? user?.email ?? "a deleted user";
 
 /**
- * Removes `clause` from the start or end of `text`. Returns `text` unchanged if neither matches.
+ * If `text` starts or ends with `clause`, removes the clause and its separator. Otherwise returns
+ * `text` unchanged.
  */
 function withoutClause(text: string, clause: string): string {
   for (const separator of [": ", "; "]) {
@@ -183,8 +192,8 @@ function withoutClause(text: string, clause: string): string {
 }
 
 /**
- * Formats the reasons for a timeline entry as sentences. Omits the number of failing regions, which
- * the timeline shows as icons.
+ * Formats the reasons for a timeline entry as sentences. The number of failing regions is omitted,
+ * because the timeline already shows it with icons.
  */
 export function formatDecisionReasons({
   reasons,

@@ -1,5 +1,5 @@
-// Renders an incident's timeline. The quorum (how many regions must fail) is shown in the header,
-// and repeated only when it changes.
+// Renders an incident's timeline. The header shows the quorum, which is the number of regions that
+// must fail. A timeline entry repeats the quorum only if it has changed.
 import type { JSX } from "preact";
 import type { ExplainedDecision } from "../api/types";
 import { formatDecisionReasons } from "./summary";

@@ -57,7 +57,7 @@ export function fromRecurrenceDraft(
     monthly: period === "every month" ? monthDays : [],
   };
 
-  // The API would treat an empty list as every day.
+  // Require at least one day, because the API would interpret an empty list as "every day".
   if (period !== "every day" && days.on.length + days.monthly.length === 0) {
     throw new Error("Select at least one day to repeat on.");
   }

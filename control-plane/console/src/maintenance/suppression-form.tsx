@@ -178,7 +178,7 @@ function MatcherFields({
           change={(labels) => change({ labels })}
         />
       </div>
-      {/* Always render a hint, so that the submit button doesn't move while it is being clicked. */}
+      {/* Always render a hint. Otherwise, the submit button could move during a click. */}
       {isEmpty ? (
         <p class="hint matches">Choose monitors, labels or both.</p>
       ) : (

@@ -1,8 +1,8 @@
 // Maps each console page to the relevant section of the manual.
 
 /**
- * Pairs of a console URL pattern and its manual section. The first match wins, `*` matches one path
- * segment, and extra query parameters are ignored.
+ * Each entry contains a console URL pattern and the manual section for that URL. The first matching
+ * entry wins. In a pattern, `*` matches one path segment. Extra query parameters are ignored.
  */
 export const HELP_LINKS: readonly (readonly [page: string, manual: string])[] = [
   ["/", "guides/console#see-what-is-wrong"],

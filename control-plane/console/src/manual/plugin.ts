@@ -1,4 +1,5 @@
-// A Vite plugin that imports Markdown from docs/ as HTML, or as an outline with `?outline`.
+// A Vite plugin for importing the Markdown files in docs/. An import returns the page's HTML. With
+// the `?outline` suffix, it returns the page's outline instead.
 import type { Plugin } from "vite";
 import { renderPage } from "./render.ts";
 

@@ -12,7 +12,7 @@ export interface Heading {
 export interface PageOutline {
   title: string;
   headings: Heading[];
-  /** The words that the page repeats, most frequent first. */
+  /** The words that occur repeatedly on the page, most frequent first. */
   topics: string;
   /** Whether the page has moved, and only contains a link to its new location. */
   isRedirectStub: boolean;
@@ -74,7 +74,10 @@ function extractTopics(tokens: Token[]): string {
     .join(" ");
 }
 
-/** Rewrites a link for the console. Links to source files are replaced with the file's path. */
+/**
+ * Rewrites a Markdown link so that it works in the console. The console can't open source files, so
+ * a link to a source file becomes plain text with the file's path.
+ */
 function rewriteLink(openToken: Token, closeToken: Token, file: string): void {
   const url = new URL(String(openToken.attrGet("href")), `file://${DOCS_ROOT}${file}`);
   const path = decodeURIComponent(url.pathname);

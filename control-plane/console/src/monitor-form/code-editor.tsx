@@ -1,5 +1,6 @@
-// A CodeMirror editor for request bodies and JSON. It is mounted in a shadow root, where CodeMirror
-// uses adopted style sheets, because the Content Security Policy blocks inline styles.
+// A CodeMirror editor for request bodies and JSON. The Content Security Policy blocks CodeMirror's
+// inline styles. The editor is therefore mounted in a shadow root, where CodeMirror uses adopted
+// style sheets instead.
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import {

@@ -21,7 +21,8 @@ function parseConnectionString(
   try {
     const url = new URL(text);
 
-    // Reject passwords with unescaped special characters, which make the URL parse incorrectly.
+    // An unescaped special character in the password makes the URL parse incorrectly. The result
+    // then has no host, has a fragment, or has an `@` after the host. Reject such URLs.
     if (!url.hostname || url.hash || (url.pathname + url.search).includes("@")) return undefined;
 
     return {
@@ -35,7 +36,10 @@ function parseConnectionString(
   }
 }
 
-/** Returns `spec` unchanged unless its target is a valid connection string. */
+/**
+ * Fills in the monitor's fields from the connection string in `spec.target`. If the target isn't a
+ * valid connection string, `spec` is returned unchanged.
+ */
 export function applyConnectionString(spec: MonitorDraft): {
   spec: MonitorDraft;
   problem?: string;

@@ -24,7 +24,10 @@ interface ControlGroupProps {
   children?: ComponentChildren;
 }
 
-/** Adds a heading and a hint or error, like `Field`, to inputs that have their own `<label>`. */
+/**
+ * Wraps inputs that have their own `<label>`. Like `Field`, it adds a heading and shows a hint or
+ * an error.
+ */
 export function ControlGroup({
   label,
   error,

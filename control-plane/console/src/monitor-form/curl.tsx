@@ -1,4 +1,4 @@
-// Fills in the monitor form from a curl command, which the control plane parses.
+// Fills in the monitor form from a curl command. The control plane parses the command.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";

@@ -1,9 +1,11 @@
 // Declarative field definitions for the monitor form. To add a field, edit a list in `fields/`.
 import type { Kind, MonitorSpec } from "../api/types";
 
-/** A monitor that is being edited, and so may be incomplete. */
+/** A monitor that is being edited. Required fields may still be missing. */
 export type MonitorDraft = Partial<MonitorSpec>;
-/** The object that a field edits: either the monitor or one of its steps. */
+/**
+ * The values that a form field reads and writes. They belong to a monitor or to one of its steps.
+ */
 export type FormValues = Record<string, unknown>;
 export type Choice = readonly [value: unknown, label: string];
 
@@ -69,7 +71,7 @@ export interface FieldDefinition {
 
 export interface FormSection {
   title: string;
-  /** If true, the section starts collapsed unless one of its fields has a custom value. */
+  /** If true, the section starts collapsed. It starts open if any field has a non-default value. */
   isCollapsible?: boolean;
   fields: FieldDefinition[];
 }
@@ -135,7 +137,10 @@ export function hasCustomValue(values: FormValues, field: FieldDefinition): bool
 export const appliesToKind = (field: FieldDefinition, kind: Kind): boolean =>
   field.kinds?.includes(kind) ?? true;
 
-/** Fields with a custom value are always visible, so that the user can fix validation errors. */
+/**
+ * Returns the fields to show. A field with a non-default value is always shown, because the user
+ * may need to fix a validation error in it.
+ */
 export const visibleFields = (
   sections: FormSection[],
   kind: Kind,

@@ -61,8 +61,8 @@ export function splitTarget(target: string): { host: string; port: string; segme
 }
 
 /**
- * Returns a short label such as `shop.example.com/checkout`. It includes at most one path segment, and only
- * if that is a plain word, because the rest of a URL may contain a secret.
+ * Returns a short label such as `shop.example.com/checkout`. A URL may contain a secret. The label
+ * therefore includes at most one path segment, and that segment must be a plain word.
  */
 export function describeUrl(url: string): string {
   const { host, port, segments } = splitTarget(url);
@@ -76,8 +76,8 @@ export function describeUrl(url: string): string {
 }
 
 /**
- * Returns a label such as `example.com ping`. Labels for targets other than URLs include the check
- * type, so that several monitors of one host get distinct names.
+ * Returns a label such as `example.com ping`. If the target isn't a URL, the label includes the
+ * check type. Different checks of the same host then get different names.
  */
 function describeTarget(kind: Kind, target: string): string {
   if (kind === "heartbeat" || KINDS_WITH_URL_TARGET.includes(kind)) return describeUrl(target);
@@ -103,7 +103,10 @@ export function uniqueName(baseName: string, existingNames: ReadonlySet<string>)
 const looksLikeJson = (body: unknown): boolean =>
   typeof body === "string" && /^\s*(\[|\{(?!\{))/.test(body);
 
-/** Sets the body, and adds or removes the JSON `Content-Type` to match. Keeps a custom type. */
+/**
+ * Sets the request body. Adds a JSON `Content-Type` header when the body becomes JSON, and removes
+ * the header when the body stops being JSON. Any other `Content-Type` is left unchanged.
+ */
 export function withBody(spec: FormValues, body: unknown): FormValues {
   const updatedSpec = withValue(spec, "http.body", body);
   if (looksLikeJson(body) === looksLikeJson(valueAt(spec, "http.body"))) return updatedSpec;

@@ -7,7 +7,7 @@ export interface ResponseValue {
   label: string;
   /** The value, formatted as JSON. */
   text: string;
-  /** The CEL expression that reads the value. Undefined if its path is redacted. */
+  /** The CEL expression that reads the value. Undefined if part of the value's path is redacted. */
   expression?: string;
   /** A CEL assertion for the value. Undefined if the value is redacted, truncated or too long. */
   assertion?: string;
@@ -98,7 +98,10 @@ export const extractHeaderValues = (headers: AnswerHeader[]): ResponseValue[] =>
     ),
   );
 
-/** Uses only the first selected line, because a textarea normalises line endings. */
+/**
+ * Uses only the first line of the selection. A textarea normalises line endings, so several lines
+ * might not match the real response body.
+ */
 export function extractSelectedTextValues(selectedText: string): ResponseValue[] {
   const text = JSON.stringify(selectedText.trim().split("\n")[0]);
   return [
@@ -132,7 +135,7 @@ export function extractDetailValues(details: Details | null | undefined): Respon
   ];
 }
 
-/** Returns the named step, or the monitor if no step is specified. */
+/** Returns the flow step named `step`. Returns the monitor itself if `step` is unset. */
 export const getStepOrMonitor = (
   spec: MonitorDraft,
   step?: string | null,
@@ -156,7 +159,9 @@ export function withStepOrMonitorValue(
   );
 }
 
-/** Derives a variable name from `label`, avoiding built-in and existing variables. */
+/**
+ * Derives a variable name from `label`. The name differs from all built-in and existing variables.
+ */
 export function uniqueVariableName(spec: MonitorDraft, label: string): string {
   const usedNames = [
     "uuid",

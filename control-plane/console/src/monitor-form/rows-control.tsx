@@ -1,4 +1,4 @@
-// An editor for lists and key-value pairs, which always ends with an empty row for a new entry.
+// An editor for lists and key-value pairs. The last row is always empty, ready for a new entry.
 import { X } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

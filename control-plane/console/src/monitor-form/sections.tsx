@@ -43,7 +43,10 @@ export const FormSections = ({
   </div>
 );
 
-/** Returns a field's validation errors, excluding errors that a nested field displays. */
+/**
+ * Returns a field's validation errors. Errors in a nested field are excluded, because the nested
+ * field displays them itself.
+ */
 function problemsForField(
   problems: Problems,
   field: FieldDefinition,
@@ -71,7 +74,7 @@ function SectionFields({
   const fields = visibleFields([section], kind, values);
   const [wasOpened, setOpened] = useState(false);
 
-  // Keep the section open even if the user clears its last value while editing.
+  // Once the section opens, keep it open. It must not collapse when the user clears a field.
   const shouldStayOpen = useRef(false);
   shouldStayOpen.current ||= fields.some(
     (field) =>

@@ -36,7 +36,8 @@ export function StepsControl({
 }: StepsControlProps): JSX.Element | null {
   const steps: unknown[] = Array.isArray(value) ? value : [];
 
-  // Stable keys preserve each step's focus, open sections and errors when steps are reordered.
+  // Give each step a stable key. When the user reorders the steps, each step then keeps its focus,
+  // its open sections and its errors.
   const stepKeyState = useRef({
     keys: [] as number[],
     nextKey: 0,
@@ -51,7 +52,7 @@ export function StepsControl({
 
   const { sections, maxSteps, createStep } = stepConfig;
 
-  /** Removes the step if `to` is omitted. */
+  /** Moves the step at index `from` to index `to`. Removes the step if `to` is omitted. */
   const moveOrRemoveStep = (from: number, to?: number): void => {
     const reorder = <T,>(list: T[]): T[] =>
       list

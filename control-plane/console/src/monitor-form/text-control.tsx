@@ -13,7 +13,7 @@ export const CodeEditor = lazy(async () => (await import("./code-editor")).CodeE
 /** The placeholder that the API returns instead of a stored secret. */
 const REDACTED = "__redacted__";
 
-/** Selects the redaction placeholder, so that typing replaces it. */
+/** If the input contains `__redacted__`, selects that text so that typing replaces it. */
 export function selectIfRedacted({ target }: Event): void {
   if (
     (target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement) &&
@@ -27,7 +27,8 @@ export function TextControl({ field, values, value, problems, change }: ControlP
   const { path, otherPaths, control, label, normalise } = field;
   const [draftText, setDraftText] = useState("");
 
-  // Show the text as typed, unless the value was changed outside this control.
+  // Show the text exactly as the user typed it. If other code has changed the value, show the new
+  // value instead.
   const text = isJsonEqual(parseInput(draftText, control) ?? "", value ?? "")
     ? draftText
     : formatInput(value, control);

@@ -3,7 +3,7 @@ import type { FieldDefinition, ControlType } from "./field";
 
 const CHARACTER_BY_ESCAPE: Record<string, string> = { r: "\r", n: "\n", t: "\t", "\\": "\\" };
 
-/** Invalid JSON is kept as text, so that the API reports a validation error for the field. */
+/** Returns invalid JSON as plain text. The API then reports a validation error for the field. */
 function parseJsonOrText(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -28,7 +28,7 @@ interface PingListProps {
   expandedPing?: JobReport;
 }
 
-/** The log of `expandedPing` is open by default. */
+/** Lists a heartbeat monitor's pings. The log of `expandedPing` starts expanded. */
 export const PingList = ({ pings, expandedPing }: PingListProps): JSX.Element => (
   <ul class="lines">
     {pings.map((ping) => (

@@ -15,12 +15,15 @@ import { MonitorDifferences } from "../regions/differences";
 import { Badge } from "../parts/glyph";
 
 const REFRESH_SECONDS = 3;
-/** How many checks to search for the earliest certificate expiry, which can differ by region. */
+/**
+ * Regions can see different certificates, so this many recent checks are searched for the earliest
+ * expiry date.
+ */
 const RECENT_CHECK_LIMIT = 50;
 
 /**
- * Shows the monitor's status. Adds a badge if it is silenced, or if some regions are failing while
- * the monitor is still up.
+ * Shows the monitor's status badge. Another badge appears if the monitor is silenced, or if the
+ * monitor is up but some regions are failing.
  */
 export function MonitorBadges({ id, state }: { id: string; state: State }): JSX.Element {
   const item = live.value?.items.get(id);
@@ -112,7 +115,7 @@ function RegionStates({ id, interval }: { id: string; interval: string }): JSX.E
     REFRESH_SECONDS,
   );
 
-  // A non-breaking space reserves the line while loading.
+  // While loading, a non-breaking space keeps the line from collapsing.
   const statusText =
     data && isCurrent
       ? describeRegionStates(data.items, duration(interval), now()).join(" ")

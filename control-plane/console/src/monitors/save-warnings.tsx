@@ -1,4 +1,5 @@
-// Carries warnings from the monitor form to the monitor's page. The API only returns them on save.
+// Passes warnings from the monitor form to the monitor's page. The page can't load the warnings
+// itself, because the API only returns them when a monitor is saved.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";

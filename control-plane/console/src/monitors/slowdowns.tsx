@@ -7,12 +7,12 @@ import { periodAround } from "../charts/time-range";
 import { span, stamp } from "../time";
 import { setTimeRange } from "../charts/range-picker";
 
-/** Additional slowdowns are hidden behind a "Show more" button. */
+/** Slowdowns beyond this limit are hidden behind a "Show more" button. */
 const MAX_VISIBLE_SLOWDOWNS = 4;
-/** The length of the zoomed time range, as a multiple of the slowdown's duration. */
+/** Clicking a slowdown zooms to a time range that is this many times as long as the slowdown. */
 const ZOOM_OUT_FACTOR = 3;
 
-/** Explanations for slowdowns that ended without recovering. */
+/** A slowdown can end even though response times haven't recovered. These labels explain why. */
 const END_REASON_LABELS: Record<string, string> = {
   adopted: " (now the new baseline)",
   interrupted: " (interrupted by a failure, pause or configuration change)",

@@ -5,12 +5,13 @@ import { plural, span } from "../time";
 import { reasonLabel } from "../words";
 
 const STATE_PREFIXES = { down: "Down in", degraded: "Degraded in", unknown: "No data from" };
-/** A list of more regions than this is replaced with a count, such as "4 of 6 regions". */
+/** The text names at most this many regions. Beyond that, it shows a count: "4 of 6 regions". */
 const MAX_REGION_NAMES = 3;
 
 /**
- * Returns text such as `, for 5m`. Uses the time that each region changed state, because the
- * monitor's overall status doesn't change when only a few regions fail.
+ * Returns text such as `, for 5m`. The duration is measured from when each region changed state.
+ * The monitor's overall status can't be used, because it doesn't change when only a few regions
+ * fail.
  */
 function describeDuration(regions: RegionState[], now: number): string {
   const startTimes = regions.flatMap(({ since }) => (since ? Date.parse(since) : []));
@@ -27,7 +28,7 @@ const formatRegionList = (regions: RegionState[], total: number): string =>
     ? `${regions.length} of ${total} regions`
     : regions.map(({ region }) => region).join(", ");
 
-/** Returns one sentence per combination of state and failure reason, worst first. */
+/** Groups the regions by state and failure reason. Returns one sentence per group, worst first. */
 export function describeRegionStates(
   regions: RegionState[],
   interval: string,

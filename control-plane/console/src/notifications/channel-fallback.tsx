@@ -1,5 +1,5 @@
-// Configures fallback alerts, which agents send directly to a channel while the control plane is
-// down, and shows the status of those agents.
+// Configures a channel's fallback alerts. While the control plane is down, agents send these alerts
+// directly to the channel. Also shows the status of those agents.
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";

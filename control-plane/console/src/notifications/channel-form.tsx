@@ -125,7 +125,7 @@ interface ChannelFormProps {
   channel?: Channel;
   /** Shows the simplified form for the setup guide, with a default name and no advanced options. */
   isOnboarding?: boolean;
-  /** Closes the form. Receives the channel if one was created, including any signing secret. */
+  /** Closes the form. If a channel was created, `created` contains it and any signing secret. */
   close: (created?: CreatedChannel) => void;
 }
 
@@ -144,8 +144,8 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
   const [options, changeOptions] = useDraft(() => getChannelOptions(channel));
   const [fallback, changeFallback] = useDraft(() => toFallbackDraft(channel));
 
-  // If someone else changes only fields that this form doesn't edit, adopt their revision so that
-  // saving doesn't report a conflict.
+  // Someone else may change the channel while this form is open. If their change affects none of
+  // this form's fields, switch to the new revision. Saving then doesn't report a conflict.
   const serialiseEditableFields = (version?: Channel): string =>
     JSON.stringify([
       version?.name,

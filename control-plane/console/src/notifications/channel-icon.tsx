@@ -1,5 +1,6 @@
-// Icons for notification channels. Brand icons are from Font Awesome Free (CC BY 4.0), and may only
-// represent their own service. Services without a freely licensed logo use a generic icon.
+// Icons for notification channels. Brand icons are from Font Awesome Free (CC BY 4.0). A brand icon
+// may only be used to represent that brand's service. Services without a freely licensed logo get a
+// generic icon.
 import {
   type IconDefinition,
   faDiscord,

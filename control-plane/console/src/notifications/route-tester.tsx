@@ -82,7 +82,8 @@ function RouteTestForm({ routes }: { routes?: Route[] }): JSX.Element {
   const change = (changes: RouteTest): void =>
     setDraft((previous) => ({ ...previous, ...changes }));
 
-  // Identifies the test's inputs, so that the result is hidden when the form or the routes change.
+  // Identifies the inputs of the test. When the form or the routes change, this key changes too,
+  // and the outdated result is hidden.
   const requestKey = JSON.stringify([draft, routes]);
 
   const handleSubmit = async (): Promise<void> => {

@@ -63,8 +63,9 @@ function describeExpectedAgent(regions: string[]): string {
 function WaitingForAgent({ regions }: { regions: string[] }): JSX.Element {
   const expectedAgent = describeExpectedAgent(regions);
 
-  // Only use the initial value. Creating a token adds a region, which would otherwise collapse the
-  // form and hide the install command.
+  // Decide only on the first render whether the token form is open. Creating a token adds a region,
+  // and that sets `expectedAgent`. The form must stay open then, because it shows the install
+  // command.
   const isFormOpen = useRef(!expectedAgent).current;
 
   return (

@@ -35,7 +35,8 @@ function FirstChannelSetup({ testResult, setTestResult }: ChannelStepProps): JSX
   const [isEditing, setEditing] = useState(false);
   const [isSending, setSending] = useState(false);
 
-  // The first monitor has no channels of its own, so its alerts go to a default channel.
+  // Look for a default channel. The first monitor has no channels of its own, so a default channel
+  // receives its alerts.
   const channel = createdChannel
     ? (data?.find(({ id }) => id === createdChannel.id) ?? createdChannel)
     : data?.find((candidate) => candidate.default && candidate.enabled);

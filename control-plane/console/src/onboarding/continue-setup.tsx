@@ -1,4 +1,5 @@
-// Links back to the setup guide after the user saves their first monitor in the full form.
+// Links back to the setup guide. The link is for users who left the guide to create their first
+// monitor in the full monitor form.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { live } from "../api/board";

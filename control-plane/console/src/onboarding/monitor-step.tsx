@@ -49,7 +49,8 @@ function FirstMonitorForm({ onCreated }: Pick<MonitorStepProps, "onCreated">): J
 
     const { id } = await answer(api.POST("/monitors", { body }));
 
-    // Stay in the setup guide. Once a monitor exists, `/` shows the dashboard instead.
+    // Change the URL to `/start`, so that the user stays in the setup guide. Now that a monitor
+    // exists, `/` would show the dashboard.
     readdress(href("/start"));
     onCreated(id);
     askNow();

@@ -1,4 +1,4 @@
-// Setup state for a single-host installation, kept in session storage to survive reloads.
+// The setup state of a single-host installation. It is kept in session storage to survive reloads.
 import { type Signal, signal } from "@preact/signals";
 import { setupCodeFromUrl } from "./setup-code";
 
@@ -13,8 +13,8 @@ function createSessionStorageSignal(key: string): Signal<string> {
 /** The code required to register the first user. Cleared once it is used or rejected. */
 export const setupCode = createSessionStorageSignal("hyperverge-setup-code");
 /**
- * A flag that is non-empty after the user registers with a setup code. The agent on the same host
- * then enrols automatically, so the setup guide waits for it.
+ * This flag is non-empty after the user registers with a setup code. In that case the agent on the
+ * same host enrols automatically, so the setup guide waits for that agent.
  */
 export const expectsLocalAgent = createSessionStorageSignal("hyperverge-own-agent");
 

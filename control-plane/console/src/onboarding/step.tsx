@@ -1,4 +1,4 @@
-// A numbered step in the setup guide, which shows a tick when complete.
+// A numbered step in the setup guide. A completed step shows a tick.
 import type { ComponentChildren, JSX } from "preact";
 
 interface SetupStepProps {

@@ -76,8 +76,8 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
   );
   const unknownCount = statuses.filter((regionStatus) => regionStatus.state === "unknown").length;
 
-  // A region that reports no data has no problems listed either, so only call it healthy if every
-  // monitor has data.
+  // An empty problem list can also mean that the region reports no data. The region therefore
+  // counts as healthy only if every monitor has data.
   const hasNoProblems =
     statuses.length > 0 &&
     unknownCount === 0 &&

@@ -1,4 +1,4 @@
-// The page that lists and manages the named secrets that monitors and channels share.
+// The page for managing secrets. Monitors and channels refer to these secrets by name.
 import type { JSX } from "preact";
 import { isAdmin } from "../auth/permissions";
 import { useSecrets } from "../api/secrets";

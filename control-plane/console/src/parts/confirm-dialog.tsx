@@ -8,7 +8,10 @@ interface ConfirmOptions {
   danger?: boolean;
 }
 
-/** Resolves to true if the user confirms. The text up to the question mark becomes the title. */
+/**
+ * Resolves to true if the user confirms. `question` is split after its first question mark. The
+ * first part becomes the dialog's title, and the rest becomes the body.
+ */
 export function confirmAction(
   question: string,
   { confirmLabel, danger }: ConfirmOptions,

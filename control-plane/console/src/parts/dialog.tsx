@@ -1,4 +1,4 @@
-// A modal dialog. It is open while it is rendered, and the browser keeps the focus inside it.
+// A modal dialog. Render the component to open the dialog. The browser keeps the focus inside it.
 import { X } from "lucide-preact";
 import type { ComponentChildren, JSX } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
@@ -6,7 +6,10 @@ import "./dialog.css";
 
 interface DialogProps {
   title: string;
-  /** Called for Esc and for the close button. The caller then stops rendering the dialog. */
+  /**
+   * Called when the user presses Esc or clicks the close button. The parent must then stop
+   * rendering the dialog.
+   */
   close: () => void;
   /** Widens the dialog to fit a two-column form. */
   wide?: boolean;
@@ -27,9 +30,10 @@ export function Dialog({ title, close, wide, alert, children }: DialogProps): JS
   }, []);
 
   return (
-    // Key events don't propagate, so that page shortcuts are disabled while the dialog is open. Esc
-    // is handled in `onCancel`, because the `close` event fires asynchronously. If that event
-    // arrives after unmounting, `onClose` ignores it, or it would close the next dialog.
+    // `onKeyDown` stops key events, which disables the page's shortcuts while the dialog is open.
+    //
+    // `onCancel` handles Esc, because the `close` event fires asynchronously. That event can even
+    // arrive after unmounting. `onClose` ignores it then, because it would close the next dialog.
     <dialog
       ref={dialog}
       class={wide ? "dialog broad" : "dialog"}

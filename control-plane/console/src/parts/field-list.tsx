@@ -20,7 +20,8 @@ export function FieldList<T>({
   change,
   children,
 }: FieldListProps<T>): JSX.Element {
-  // Changing the keys after a removal stops unsaved input from shifting to the next item.
+  // This count is part of each item's key, so removing an item remounts all items. Otherwise, the
+  // next item would inherit the removed item's unsaved input.
   const [removalCount, setRemovalCount] = useState(0);
   const groups = value.map((item, index) => ({ item, index, title: `${itemLabel} ${index + 1}` }));
 

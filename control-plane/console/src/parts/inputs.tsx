@@ -83,7 +83,7 @@ export function TimeZoneField({
 
 interface ChoiceProps<T extends string> {
   options: readonly T[];
-  /** An option without a label is displayed as is. */
+  /** Maps options to their labels. An option without a label is displayed as is. */
   optionLabels?: Partial<Record<NoInfer<T>, string>>;
 }
 

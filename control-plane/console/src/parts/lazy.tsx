@@ -3,7 +3,10 @@ import { signal } from "@preact/signals";
 import type { ComponentType, JSX } from "preact";
 import { useEffect } from "preact/hooks";
 
-/** Loading a chunk can fail after an upgrade, because an open tab still refers to the old files. */
+/**
+ * Shown when a JavaScript chunk fails to load. This can happen after an upgrade, because an open
+ * tab still requests the old version's files.
+ */
 export const ChunkLoadError = (): JSX.Element => (
   <p class="nothing refused" role="alert">
     This section could not be loaded. The control plane may have been upgraded.{" "}

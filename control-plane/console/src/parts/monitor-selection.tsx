@@ -20,7 +20,7 @@ export const describeSelection = ({ monitors, labels }: MonitorSelection): strin
     .filter(Boolean)
     .join(" with ");
 
-/** Accepts unknown names, because deleted monitors still have history. */
+/** These fields accept unknown monitor names, because a deleted monitor still has history. */
 export const SelectionFields = ({
   value: { monitors, labels },
   change,

@@ -50,7 +50,9 @@ export function parseLabel(text: string): [string, string] {
   return [name, value];
 }
 
-/** Expands a label without a value to `name:yes`, as the importers do for tags. */
+/**
+ * If a label has no value, appends `:yes`. The importers convert tags to labels in the same way.
+ */
 export const withDefaultLabelValue = (text: string): string =>
   /[:=]/.test(text) ? text : `${text}:yes`;
 
@@ -65,7 +67,9 @@ export function validateLabel(text: string, selected: string[]): string | undefi
   return duplicate && `The label "${name}" can have only one value. Remove ${duplicate} first.`;
 }
 
-/** Whether `labels` contains every label in `selector`, where `*` matches any value. */
+/**
+ * Whether `labels` contains every label in `selector`. A selector value of `*` matches any value.
+ */
 export const hasLabels = (
   labels: Record<string, string>,
   selector: Record<string, string>,

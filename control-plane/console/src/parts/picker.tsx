@@ -35,7 +35,8 @@ interface PickerProps extends FieldProps {
 }
 
 /**
- * Adds the valid entries to the selection. Also returns the rejected entries and the first error.
+ * Adds the valid entries to the selection. Returns the new selection, the rejected entries and the
+ * first error message.
  */
 function addValues(
   { value, options, allowCustom, normalise = String, validate }: PickerProps,
@@ -68,7 +69,8 @@ function getSuggestions(
 ): PickerOption[] {
   const query = normalise(text.trim());
 
-  // Keep an exact match even if it is selected, so that Enter doesn't add a different option.
+  // Hide options that are already selected, except for an exact match. Without that exception,
+  // pressing Enter would add a different option from the one that the user typed.
   const matches = filterOptions(options, query).filter(
     (option) => option.value === query || !value.includes(option.value),
   );

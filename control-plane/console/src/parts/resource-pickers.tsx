@@ -43,7 +43,7 @@ const validateName = (name: string): string | undefined =>
 
 interface NamePickerProps extends FieldProps {
   resourceType: string;
-  /** Undefined while the list loads. Any name is accepted until then. */
+  /** Undefined while the list loads. During that time, the picker accepts any name. */
   options: PickerOption[] | undefined;
   allowCustom?: boolean;
 }
@@ -74,7 +74,7 @@ function NamePicker({
   );
 }
 
-/** With `ownTeamsOnly`, a team editor is only offered their own teams' monitors. */
+/** If `ownTeamsOnly` is true, a team editor sees only the monitors of their own teams. */
 export function MonitorPicker({
   exclude = [],
   ownTeamsOnly,
@@ -120,7 +120,10 @@ export function RegionPicker(props: FieldProps): JSX.Element {
   return <NamePicker {...props} resourceType="region" options={options} />;
 }
 
-/** Set `assignsLabels` when labelling monitors rather than filtering. Values are then optional. */
+/**
+ * Set `assignsLabels` if the picker adds labels to monitors, rather than filtering by labels. The
+ * user may then omit a label's value.
+ */
 export function LabelPicker({
   value,
   change,
@@ -157,9 +160,11 @@ export function LabelPicker({
 interface MatchingMonitorsProps {
   monitors?: string[];
   labels?: Record<string, string>;
-  /** Matches monitors by name or by labels, instead of requiring both. */
+  /**
+   * If true, a monitor must match either the names or the labels. By default, it must match both.
+   */
   matchAny?: boolean;
-  /** If true, only the warning that no monitors match is shown, and never the list of matches. */
+  /** If true, the matching monitors aren't listed. The "no match" warning can still appear. */
   warningOnly?: boolean;
 }
 

@@ -5,7 +5,8 @@ import { useEffect, useRef } from "preact/hooks";
 const INPUT_SELECTOR = "input, textarea, select";
 
 /**
- * Searches the form or card that contains `element`, and expands any sections that hide an error.
+ * Scrolls to the first error in the form or card around `element`. Collapsed sections are expanded
+ * if they contain an error.
  */
 export function scrollToFirstError(element: Element | null): void {
   const container = element?.closest("form") ?? element?.closest(".card, main");

@@ -8,11 +8,11 @@ import { Picker, type FieldProps } from "./picker";
 interface TeamFieldProps {
   value: Team;
   change: (team: string) => void;
-  /** Offers to share a secret or private region with all teams. */
+  /** If true, the field includes an option to share the resource with all teams. */
   isShareable?: boolean;
 }
 
-/** The team that owns a resource. Hidden until the organisation has a team. */
+/** Selects the team that owns a resource. The field is hidden until the organisation has a team. */
 export function TeamField({ value, change, isShareable }: TeamFieldProps): JSX.Element | null {
   if (!usesTeams() && !value) return null;
 
@@ -33,7 +33,7 @@ export function TeamField({ value, change, isShareable }: TeamFieldProps): JSX.E
   );
 }
 
-/** The teams of a user or API token. */
+/** Selects the teams of a user or API token. */
 export const TeamsPicker = (
   props: Pick<FieldProps, "value" | "change" | "problems">,
 ): JSX.Element => (

@@ -1,4 +1,5 @@
-// The "My teams" filter. The URL lists the teams, so that a link shows the same list to everybody.
+// The "My teams" filter. It stores the team names in the URL, so that a shared link shows the same
+// results to every user.
 import type { JSX } from "preact";
 import { me } from "../api/me";
 import { narrow, query } from "../routes";

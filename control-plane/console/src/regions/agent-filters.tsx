@@ -40,7 +40,7 @@ interface UrlParamSelectProps {
   label: string;
   parameter: string;
   labels: Record<string, string>;
-  /** Options in addition to the keys of `labels`. Each value is also its own label. */
+  /** Extra options, shown in addition to the keys of `labels`. Each one is displayed as is. */
   values?: string[];
 }
 

@@ -85,7 +85,7 @@ export function AgentTable({ query, emptyText }: AgentTableProps): JSX.Element {
   const selectableIds = hasRole("admin")
     ? agents.filter((agent) => agent.state === "enrolled").map((agent) => agent.id)
     : [];
-  // An action must not affect agents that a filter has since hidden.
+  // A filter may hide an agent after it was selected. Actions must not affect hidden agents.
   const ids = checkedIds.filter((id) => selectableIds.includes(id));
   const toggle = (id: string): void =>
     select(ids.includes(id) ? ids.filter((other) => other !== id) : [...ids, id]);

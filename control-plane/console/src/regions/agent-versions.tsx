@@ -1,4 +1,5 @@
-// Compares agent versions. Only shown if versions differ or an agent is missing features.
+// Compares agent versions. The comparison appears only if versions differ or an agent lacks
+// features.
 import type { JSX } from "preact";
 import type { AgentVersions, SomeMonitors } from "../api/types";
 import { plural } from "../time";

@@ -29,8 +29,9 @@ const differenceKey = ({ region, kind, cause, what }: RegionDifference): string 
 interface SinceTimeProps {
   timestamp: string;
   /**
-   * Shows "since at least". This is used for regions that are consistently slow, where the
-   * timestamp is only that of the oldest check in the baseline.
+   * If true, the text says "since at least". This is for regions that are consistently slow. Their
+   * timestamp is the time of the oldest check in the baseline, so the slowness may have begun
+   * earlier.
    */
   mayBeEarlier?: boolean;
 }
@@ -64,7 +65,7 @@ const differenceSeverity = ({ kind }: RegionDifference): "down" | "degraded" =>
 
 interface DifferenceListProps {
   loaded: Loaded<PageRegionDifference>;
-  /** Additional differences are hidden behind a "Show more" button. */
+  /** Differences beyond this limit are hidden behind a "Show more" button. */
   maxVisible?: number;
   /** If true, every affected monitor is listed with its own problem description. */
   isDetailed?: boolean;

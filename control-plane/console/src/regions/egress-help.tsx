@@ -1,4 +1,4 @@
-// Instructions for allowing an agent or the control plane to reach a private IP address.
+// Shows how to permit connections to a private IP address from an agent or the control plane.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { RegionState } from "../api/types";
@@ -8,7 +8,7 @@ import { TextField } from "../parts/inputs";
 
 type RegionResult = Pick<RegionState, "region" | "blocked_destination">;
 
-/** Explains how to allow each private address that an agent refused to connect to. */
+/** Agents block private addresses by default. This shows how to allow each blocked address. */
 export function BlockedTargetHelp({ results }: { results: RegionResult[] }): JSX.Element {
   const byDestination = Map.groupBy(results, (result) =>
     shellSafeDestination(result.blocked_destination),

@@ -1,5 +1,5 @@
-// Validates IP addresses and hostnames before the console inserts them into shell commands for the
-// user to copy, so that they can't inject shell syntax.
+// The console suggests shell commands that contain IP addresses and hostnames. This module
+// validates those values first, to prevent shell injection.
 
 const isIpv4 = (text: string): boolean =>
   /^((0|[1-9]\d{0,2})(\.(?!$)|$)){4}$/.test(text) &&

@@ -1,21 +1,24 @@
-// Interprets persistent differences between a monitor's regions. A region's latency gap is how much
-// its median response time exceeds that of the fastest region.
+// Interprets persistent differences between a monitor's regions. A region's "latency gap" is its
+// median response time minus the median of the fastest region.
 import type { LatestResponse, RegionDifference, RegionFigures, RegionGap } from "../api/types";
 import { plural } from "../time";
 
 /**
- * Whether a region is consistently slower than the others. This can be permanent, so the pages that
- * list current problems omit it.
+ * Whether the difference is that one region is consistently slower than the others. A region can be
+ * slow permanently, so the console doesn't list this as a current problem.
  */
 export const isOutlier = ({ kind }: RegionDifference): boolean => kind === "outlier";
 
-/** Whether a region's extra latency has a known cause besides network round trips, such as DNS. */
+/**
+ * Whether part of a region's extra latency has a known cause other than network round trips. Slow
+ * DNS is one example.
+ */
 export const hasNonNetworkCause = (gap: RegionGap | null | undefined): boolean =>
   gap?.causes.some(({ cause }) => cause !== "network") ?? false;
 
 /**
- * Returns how much slower the region is than the fastest region, if network round trips are the
- * only cause. Otherwise returns 0.
+ * Returns the region's extra latency compared with the fastest region. Returns 0 unless network
+ * round trips are the only cause of that latency.
  */
 export const networkLatencyAllowanceMs = (gap: RegionGap | null | undefined): number =>
   gap?.causes.length && !hasNonNetworkCause(gap) ? gap.extra : 0;
@@ -27,7 +30,10 @@ const describeResponse = (latest: LatestResponse | null | undefined): string[] =
   latest?.tls_version ? `TLS ${latest.tls_version}` : "",
 ];
 
-/** Returns the properties of a region's latest response that differ in some other region. */
+/**
+ * Compares this region's latest response with the other regions' responses. Returns the properties
+ * that differ.
+ */
 export function differingResponseProperties(
   stats: RegionFigures,
   allRegions: RegionFigures[],

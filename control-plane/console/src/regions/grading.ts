@@ -1,5 +1,5 @@
-// Rates how unusual a region's response times and availability are, compared with its own baseline
-// and with the other regions.
+// Rates how unusual a region's response times and availability are. A region is compared with its
+// own baseline and with the other regions.
 import { greatest, group, median } from "d3-array";
 import type { RegionFigures, RegionGap, Slowdown } from "../api/types";
 import { exactMillis, millis, percent, span, stamp } from "../time";
@@ -82,8 +82,8 @@ function gradeAgainstBaseline({
 
   const ongoingSlowdown = findOngoingSlowdown(slowdowns);
 
-  // The API's ratio of response time to baseline describes the worst slowdown. If a different
-  // slowdown is ongoing, calculate the ratio for that one instead.
+  // `worstRatio` is the response time of the worst slowdown, divided by the baseline. If the
+  // ongoing slowdown isn't the worst one, calculate the ongoing slowdown's ratio instead.
   const ratio =
     ongoingSlowdown && band && ongoingSlowdown !== greatest(slowdowns, msAboveBaseline)
       ? 1 + msAboveBaseline(ongoingSlowdown) / band.usual
@@ -126,8 +126,8 @@ export function gradeRegion(
 }
 
 /**
- * Returns how much slower the region is than the fastest region. That difference is between
- * medians, so it is undefined for metrics that aren't based on the median.
+ * Returns how much slower the region is than the fastest region. The value compares median response
+ * times, so it is only returned for metrics that use the median.
  */
 export const latencyGapForMetric = (
   { gap }: RegionFigures,
@@ -144,7 +144,10 @@ export const isAnomalous = (
   latencyGapForMetric(stats, metric) !== undefined ||
   ["past", "notable", "severe"].includes(gradeRegion(stats, allRegions, metric).grade);
 
-/** Describes the ongoing or worst slowdown. Falls back to the median response time. */
+/**
+ * Describes the ongoing slowdown, or else the worst past slowdown. If there was no slowdown,
+ * returns the median response time.
+ */
 export function describeSlowdown({ slowdowns, p50 }: RegionFigures, now: number): string {
   const slowdown = findOngoingSlowdown(slowdowns) ?? greatest(slowdowns, msAboveBaseline);
   if (!slowdown) return `median ${millis(p50)}`;
@@ -161,18 +164,18 @@ const compareByLatencyGap = (a: RegionFigures, b: RegionFigures): number =>
   (b.gap?.extra ?? 0) - (a.gap?.extra ?? 0);
 
 /**
- * Returns the region with the worst slowdown, or else the highest failure rate. Ties go to the
- * region that is furthest behind the fastest region.
+ * Returns the region with the worst slowdown. If there was no slowdown, returns the region with the
+ * highest failure rate. `compareByLatencyGap` breaks ties.
  */
 export const mostAnomalousRegion = (allRegions: RegionFigures[]): RegionFigures | undefined =>
   greatest(allRegions.toSorted(compareByLatencyGap), (stats) => {
     if (stats.slowdowns.length > 0) return 1 + (stats.change ?? 0);
-    // A region without successful checks has no response times to chart.
+    // Rank a region last if all of its checks failed, because it has no response times to chart.
     if (stats.checks === stats.failed) return -1;
     return stats.failed / stats.checks;
   });
 
-/** Whether `value` is an outlier: at least half of the regions agree on another value. */
+/** Whether at least half of the known `values` are equal to each other but differ from `value`. */
 export function differsFromMajority(
   value: string | null | undefined,
   values: (string | null | undefined)[],

@@ -17,7 +17,8 @@ const INSTALL_METHODS = [
 type InstallMethod = (typeof INSTALL_METHODS)[number][0];
 
 function containerCommands(runtime: "docker" | "podman", token: string, region: string): string {
-  // An agent ignores the token if its volume is already enrolled, so each region gets its own.
+  // Give each region its own container and volume. An agent ignores the enrolment token if its
+  // volume already contains an enrolment.
   const name = `hyperverge-agent-${region}`;
   const isPodman = runtime === "podman";
   const runCommand = [

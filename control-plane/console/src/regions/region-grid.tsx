@@ -161,7 +161,7 @@ interface RegionTileProps extends GridSettings {
   variant: "named" | "roomy" | "dense";
 }
 
-/** The background shows the current status, while the value covers the selected time range. */
+/** The tile's background shows the current status. Its number covers the selected time range. */
 function RegionTile({ monitor, stats, metric, range, variant }: RegionTileProps): JSX.Element {
   const problem = getCurrentProblem(stats);
   const cell = gradeRegion(stats, monitor.regions, metric);

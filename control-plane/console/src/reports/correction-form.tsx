@@ -1,4 +1,4 @@
-// The form for correcting uptime by excluding a period or adding an outage.
+// The form for an uptime correction. A correction excludes a period or adds an outage.
 import type { JSX } from "preact";
 import { api, now } from "../api/client";
 import { defaultLabels, me } from "../api/me";

@@ -1,4 +1,4 @@
-// Lists uptime corrections, which are manual adjustments that exclude a period or add an outage.
+// Lists uptime corrections. A correction manually excludes a period from uptime or adds an outage.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId } from "../api/client";
@@ -16,7 +16,7 @@ import { describeSelection } from "../parts/monitor-selection";
 const CorrectionForm = lazy(async () => (await import("./correction-form")).CorrectionForm);
 
 const REFRESH_SECONDS = 15;
-/** Longer lists are collapsed by default on a monitor's page. */
+/** On a monitor's page, the list starts collapsed if it has more corrections than this. */
 const MAX_CORRECTIONS_BEFORE_COLLAPSING = 3;
 
 interface CorrectionRowProps {

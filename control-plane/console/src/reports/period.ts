@@ -1,4 +1,4 @@
-// A report's period: a month or a range of calendar dates, independent of time zones.
+// A report's period is a month or a range of calendar dates. It has no time zone.
 
 const DAY_MS = 86_400_000;
 /** The current month and the previous twelve. */

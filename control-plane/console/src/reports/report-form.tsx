@@ -107,7 +107,8 @@ export function ReportForm(): JSX.Element {
     setReport({ settings, preview: await fetchPreview(reportQuery) });
   };
 
-  // Large reports are slow, so only generate one automatically if the URL specifies a period.
+  // Generating a large report is slow. Submit the form automatically only if the URL specifies a
+  // period.
   useEffect(() => {
     if (query.value.has("month") || query.value.has("first")) {
       root.current?.querySelector<HTMLElement>("[type=submit]")?.click();
@@ -130,7 +131,7 @@ export function ReportForm(): JSX.Element {
           )}
         </Form>
       </Card>
-      {/* Hide an outdated report, so an internal report isn't mistaken for a customer-facing one. */}
+      {/* Hide a stale report, so that nobody mistakes an internal report for a customer one. */}
       {report?.settings === settings && <ReportView {...report.preview} />}
     </div>
   );

@@ -21,7 +21,7 @@ const fetchReport = (query: ReportQuery): Promise<Blob> =>
 export interface ReportPreview {
   query: ReportQuery;
   html: string;
-  /** Set if a customer report has placeholder names such as "Service 1". */
+  /** A warning that a customer report contains placeholder names, such as "Service 1". */
   warning: string | null;
 }
 
@@ -36,7 +36,8 @@ export async function fetchPreview(query: ReportQuery): Promise<ReportPreview> {
 function ReportFrame({ html }: { html: string }): JSX.Element {
   const frame = useRef<HTMLIFrameElement>(null);
 
-  // The iframe inherits a Content Security Policy that blocks `<style>`, so adopt a style sheet.
+  // The iframe inherits the console's Content Security Policy, which blocks `<style>` elements.
+  // Copy the report's CSS into an adopted style sheet instead.
   const applyStyles = (): void => {
     const frameWindow = frame.current?.contentDocument?.defaultView;
     if (!frameWindow) return;

@@ -20,7 +20,7 @@ const KEYWORDS_BY_PATH: Record<(typeof PAGE_SHORTCUTS)[number][2], string> = {
   "/manual": "help, docs, documentation, guide",
 };
 
-/** Pages that aren't in the navigation bar, with the role required to open them. */
+/** Pages that aren't in the navigation bar. Each entry includes the role that the page requires. */
 const SECONDARY_PAGES: readonly (readonly [
   name: string,
   to: string,

@@ -1,7 +1,7 @@
 // Matches search entries against a query and ranks the results.
 import { ORDER, type State } from "../words";
 
-/** Listed in priority order, which breaks ties between equally good matches. */
+/** The kinds of search result, in priority order. The order breaks ties between equal matches. */
 export const ENTRY_KINDS = [
   "Monitor",
   "Page",
@@ -31,7 +31,7 @@ export interface SearchEntry {
   to: string;
   /** Secondary text, which is shown next to the name and is also searched. */
   note?: string;
-  /** Alternative names, which rank as highly as `name`. */
+  /** Alternative names. A match on an alias ranks as highly as a match on `name`. */
   aliases?: readonly string[];
   /** Related search terms, which are never displayed. */
   keywords?: readonly string[];
@@ -90,7 +90,7 @@ export function findByName(
 }
 
 const EXACT_MATCH_RANK = 0;
-/** Ranks up to this value mean that the query matched the entry's name or a keyword. */
+/** A rank at or below this value means that the query matched the entry's name or a keyword. */
 const WORST_NAME_MATCH_RANK = 3;
 /** Added to the rank of pages from the manual, so that they are listed after other results. */
 const DOCS_RANK_PENALTIES = { title: 10, heading: 20, text: 30 };
@@ -103,14 +103,16 @@ function rankMatch(
 ): number | undefined {
   const matchesAllWords = words.every((word) => searchText.includes(word));
 
-  // A query may include the entry's kind, as in "channel ops", but the kind alone is not a match.
+  // A query may include the entry's kind, as in "channel ops". At least one word must still match
+  // the entry's own text.
   const matchesWithKind = (): boolean =>
     words.some((word) => searchText.includes(word)) &&
     words.every((word) => searchText.includes(word) || entry.kind.toLowerCase().includes(word));
 
   if (!matchesAllWords && !(words.length > 1 && matchesWithKind())) return undefined;
 
-  // The conditions are ordered from best to worst, so the index of the first true one is the rank.
+  // The conditions are ordered from best match to worst. The rank is the index of the first
+  // condition that is true.
   const rank = [
     names.includes(text),
     keywords.includes(text),

@@ -9,7 +9,10 @@ import { shownState, toState } from "../parts/glyph";
 import { full } from "../time";
 import { type SearchEntry, type IndexedEntry, type EntryKind, toIndexedEntry } from "./rank";
 
-/** Older incidents aren't loaded unless the user searches for the monitor's name. */
+/**
+ * Search loads only this many recent incidents. To find older ones, the user must search for the
+ * monitor's name.
+ */
 const MAX_INCIDENTS_PER_REQUEST = 200;
 
 const monitorToSearchEntry = ({
@@ -29,7 +32,9 @@ const monitorToSearchEntry = ({
   state: shownState(toState(verdict, enabled), failing_unconfirmed),
 });
 
-/** Avoids indexing unchanged monitors again each time the dashboard refreshes. */
+/**
+ * Caches each monitor's search entry, so that a dashboard refresh only indexes changed monitors.
+ */
 const monitorIndexCache = new WeakMap<BoardItem, IndexedEntry>();
 
 export function indexMonitor(item: BoardItem): IndexedEntry {
@@ -129,7 +134,7 @@ const RESOURCE_LOADERS: readonly (readonly [
         resourceToSearchEntry("Status page", "/status-pages", page),
       ),
   ],
-  // The SLO page truncates long lists, so the link includes a filter.
+  // The SLO page truncates long lists. Each link therefore filters that page by the SLO's name.
   [
     "SLOs",
     "viewer",
@@ -227,7 +232,7 @@ function useResourceList(
   );
 }
 
-/** Loads every list that the user's role can read, once `isEnabled` is true. */
+/** Loads every list that the user is permitted to read. Nothing loads until `isEnabled` is true. */
 export const useResourceLists = (isEnabled: boolean): ResourceList[] =>
   // Calling hooks in a loop is safe here because the array never changes.
   RESOURCE_LOADERS.map(([name, role, fetchEntries]) =>

@@ -30,7 +30,8 @@ export interface SearchResultsProps {
   input: HTMLInputElement;
   text: string;
   /**
-   * Whether Enter was pressed. Unless the match is exact, navigation waits for all lists to load.
+   * Whether the user pressed Enter. An exact match opens immediately. Otherwise, the top result
+   * opens after all lists have loaded.
    */
   isSubmitted: boolean;
   onNavigate: (to: string) => void;
@@ -62,7 +63,8 @@ function currentMonitorFormLink(): MonitorFormLink | undefined {
   const kind =
     kindValues.find((value) => value === (monitor?.kind ?? query.value.get("kind"))) ?? "http";
 
-  // Preserve the URL's query string, because changing it would reset the form.
+  // The user is already on the new monitor form. Keep the URL's query string, because changing it
+  // would reset the form.
   if (id === "new") return { ...newMonitorFormLink(kind), path: path.value + location.search };
   if (!mayEdit(monitor?.labels.team)) return undefined;
 
@@ -114,7 +116,7 @@ export function SearchResults({
 }: SearchResultsProps): JSX.Element {
   const { results, hiddenCount, isExact, lists } = useSearchResults(text);
 
-  // Track the selection by path, because indexes shift as more results load.
+  // Identify the selected result by its path. Its index can change as more results load.
   const [selection, setSelection] = useState({ text, to: "" });
 
   const selectionIndex =
@@ -122,7 +124,8 @@ export function SearchResults({
   const activeIndex = Math.max(0, selectionIndex);
   const activePath = results[activeIndex]?.to;
 
-  // Searching counts as loading until the user's role is known, because the requests depend on it.
+  // The user's role determines which lists to request, so the search is loading until the role is
+  // known.
   const isLoading = !me.value || lists.some((list) => list.isLoading);
 
   useLayoutEffect(() => {

@@ -1,5 +1,5 @@
-// Search entries that link to individual form fields. Their keywords include the names that other
-// tools use.
+// Search entries that link to individual form fields. The keywords include the names that other
+// monitoring tools use for the same settings.
 import { type Kind, type Role, kindValues } from "../api/types";
 import { SECTIONS } from "../monitor-form/fields";
 import { visibleFields } from "../monitor-form/field";
@@ -268,8 +268,8 @@ export const newMonitorFormLink = (kind: Kind): MonitorFormLink => ({
 });
 
 /**
- * Links each setting to the current monitor's form. If that check type lacks the setting, links to
- * the form for a new monitor instead.
+ * Returns a search entry for each monitor setting. An entry links to the current monitor's form if
+ * that form has the setting. Otherwise, it links to the form for a new monitor.
  */
 function monitorSettingEntries(currentForm: MonitorFormLink | undefined): SearchEntry[] {
   const forms = [...(currentForm ? [currentForm] : []), ...kindValues.map(newMonitorFormLink)];

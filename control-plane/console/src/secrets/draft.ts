@@ -63,7 +63,7 @@ export const toUpdateRequest = ({
   ...(!isManaged && value ? { value } : {}),
 });
 
-/** Whether the name, hosts or source of a secret contain every word of `text`. */
+/** Whether every word of `text` appears in the secret's name, hosts or source. */
 export function matchesFilter({ name, hosts, source }: StoredSecret, text: string): boolean {
   const searchText = [name, ...hosts, source ?? ""].join(" ").toLowerCase();
   return text

@@ -18,7 +18,8 @@ export interface DraftProps {
 }
 
 /**
- * Uses a textarea masked with CSS, because a password input strips line breaks from private keys.
+ * The input is a textarea that is masked with CSS. A password input would strip the line breaks
+ * from private keys.
  */
 export function ValueField({
   draft,
@@ -51,7 +52,10 @@ export function ValueField({
   );
 }
 
-/** Fields for the allowed hosts, the team, and either a value or a secret manager source. */
+/**
+ * Fields for a secret's allowed hosts, team and value. The value can be entered directly or come
+ * from a secret manager.
+ */
 export const SecretFields = ({
   draft,
   problems,

@@ -16,7 +16,7 @@ import { type DraftProps, SecretFields, ValueField } from "./secret-fields";
 interface SecretFormProps {
   initial: SecretDraft;
   submitLabel: string;
-  /** The fields that show their own errors. */
+  /** These fields show their validation errors next to their inputs. */
   inlineErrorFields: string[];
   onSubmit: (draft: SecretDraft) => Promise<{ data?: Secret }>;
   onSaved: (saved: Secret) => void;

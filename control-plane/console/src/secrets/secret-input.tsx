@@ -16,7 +16,10 @@ interface SecretInputProps {
   isMultiline?: boolean;
 }
 
-/** Masks its value unless it is a `{{…}}` reference. Suggestions come from `SecretHint`. */
+/**
+ * An input that masks its value, unless the value is a `{{…}}` reference. The `SecretHint`
+ * component provides the autocomplete suggestions.
+ */
 export function SecretInput({
   value,
   change,
@@ -31,7 +34,7 @@ export function SecretInput({
       : ({ type: "password", autocomplete: "new-password" } as const);
   const inputProps = { value, placeholder, spellcheck: false };
 
-  // Select the redaction placeholder, so that typing replaces it.
+  // If the value contains `__redacted__`, select the text so that typing replaces it.
   const selectIfRedacted = (input: HTMLInputElement): void =>
     value.includes("__redacted__") ? input.select() : undefined;
 
@@ -65,8 +68,8 @@ export function SecretInput({
 }
 
 /**
- * Explains how to reference a secret, and provides the suggestions for `SecretInput`. Render it
- * only once per page. Its link opens in a new tab to preserve unsaved input.
+ * Explains how to reference a secret, and provides the suggestions for `SecretInput`. Render this
+ * component only once per page. The link opens in a new tab, so that unsaved input isn't lost.
  */
 export function SecretHint({ fieldNames }: { fieldNames: string }): JSX.Element {
   const secrets = useSecrets().data?.filter(({ team }) => mayUse(team)) ?? [];

@@ -13,7 +13,10 @@ import { Action } from "../parts/form";
 import { EditSecretForm, RotateSecretForm } from "./secret-forms";
 import { Time } from "../parts/time";
 
-/** If more monitors and channels than this use a secret, their list starts collapsed. */
+/**
+ * A secret's row lists the monitors and channels that use the secret. The list starts collapsed if
+ * it is longer than this.
+ */
 const MAX_USAGES_BEFORE_COLLAPSING = 8;
 
 interface SecretRowProps {

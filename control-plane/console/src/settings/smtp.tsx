@@ -182,7 +182,10 @@ function SmtpForm({ saved, reload }: { saved: SmtpSettings; reload: () => void }
   );
 }
 
-/** Tests `settings` without saving them. Uses the saved settings if the prop is omitted. */
+/**
+ * Sends a test email using `settings`, without saving them. If `settings` is omitted, the saved
+ * settings are used.
+ */
 function TestEmailForm({ settings }: { settings?: SmtpSettingsChange }): JSX.Element {
   const [to, setTo] = useState(me.value?.email ?? "");
   const [lastTest, setLastTest] = useState<{ request: string; result: ChannelTestResult }>();

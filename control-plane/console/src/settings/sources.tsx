@@ -1,5 +1,5 @@
-// Lists and renames configuration sources. A source is the name under which `hyperverge apply` or
-// an import manages a set of resources.
+// Lists and renames configuration sources. A source is a named set of resources that is managed by
+// `hyperverge apply` or by an import.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../api/client";

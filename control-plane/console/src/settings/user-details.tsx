@@ -1,4 +1,4 @@
-// Lets an admin manage a user's account, and lists what removing the user would revoke.
+// Lets an admin manage a user's account. Also lists what would be revoked if the user were removed.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
@@ -40,7 +40,7 @@ export function SsoStatus({ user }: { user: Member }): JSX.Element | null {
   );
 }
 
-/** Saves the assigned teams together with `user.role`. */
+/** A form for assigning teams to a user. Submitting it also saves `user.role`. */
 export function TeamsForm({ user, onDone }: { user: Member; onDone: () => void }): JSX.Element {
   const [teams, setTeams] = useState(user.teams ?? []);
 

@@ -16,7 +16,8 @@ export function BudgetCurve({
   const toY = (remaining: number): number =>
     Math.round((VIEWBOX_SIZE * (1 - remaining)) / (1 - lowestBudget));
 
-  // For a calendar month, the curve only covers the time that has elapsed.
+  // A calendar month may still be in progress. The curve then stops at the current time, instead of
+  // filling the chart's width.
   const width =
     (VIEWBOX_SIZE * (Date.parse(at) - Date.parse(from))) / (Date.parse(to) - Date.parse(from));
   const points = curve.flatMap((remaining, index) =>

@@ -3,7 +3,9 @@ import type { ErrorBudget, Objective } from "../api/types";
 import { milliseconds, span } from "../time";
 import type { State } from "../words";
 
-/** An SLO without a calculated budget counts as zero, so it sorts between missed and met SLOs. */
+/**
+ * If the budget isn't calculated yet, returns 0. The SLO then sorts between missed and met SLOs.
+ */
 const remainingBudget = ({ state }: Objective): number => state?.budget.left ?? 0;
 
 export const compareByBudget = (a: Objective, b: Objective): number =>
@@ -27,8 +29,8 @@ export function budgetBadge({ state, target }: Objective): [State, string] {
 }
 
 /**
- * If less than this fraction of the SLO window has data, the description says how much time was
- * measured, because only that time counts towards the error budget.
+ * Only time with data counts towards the error budget. If data covers less than this fraction of
+ * the SLO window, the description says how much time has data.
  */
 const FULL_DATA_COVERAGE_RATIO = 0.99;
 
@@ -54,7 +56,8 @@ export function describeBudget({ state, target, latency, window }: Objective): s
 }
 
 /**
- * Formats a ratio as a percentage with up to four decimals. The API has already rounded it down.
+ * Formats a ratio as a percentage with up to four decimals. The API has already rounded the ratio
+ * down.
  */
 export const formatExactPercent = (ratio: ErrorBudget["achieved"]): string =>
   typeof ratio === "number" ? `${Number((ratio * 100).toFixed(4))}%` : "–";

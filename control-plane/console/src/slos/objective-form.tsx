@@ -51,7 +51,8 @@ export function ObjectiveForm({ existing, close }: ObjectiveFormProps): JSX.Elem
     const body: NewObjective = {
       ...draft,
       title: draft.title.trim() || undefined,
-      // Send invalid input as 0, so that the API's error explains the valid range.
+      // If the target isn't a number, send 0. The API rejects 0 with an error that explains the
+      // valid range.
       target: parseTargetPercent(draft.target) || 0,
       latency: draft.latency.trim() || undefined,
       window: isCalendarMonth ? "month" : draft.window,

@@ -1,6 +1,6 @@
 // Converts an uploaded image into a status page logo.
 const MAX_FILE_BYTES = 20 * 1024 * 1024;
-/** The API's limit of 64 KiB, after Base64 encoding. */
+/** The API accepts logos of up to 64 KiB. This is that size after Base64 encoding. */
 const MAX_DATA_URL_LENGTH = 87_380;
 /** The logo's display size on a status page, in CSS pixels. */
 const LOGO_SIZE_PX = { width: 200, height: 44 };

@@ -89,7 +89,10 @@ export function PostDetailsFields({
   );
 }
 
-/** `pathPrefix`, such as `updates[0].`, maps the API's validation errors to these fields. */
+/**
+ * `pathPrefix` is the path of these fields in the API request, such as `updates[0].`. It is used to
+ * match validation errors to fields.
+ */
 export const PostUpdateFields = ({
   kind,
   pathPrefix = "",

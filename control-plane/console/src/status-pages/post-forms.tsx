@@ -39,7 +39,10 @@ const inlineErrorFields = (kind: PostKind): string[] => [
   ...(kind === "maintenance" ? ["ends_at"] : []),
 ];
 
-/** Returns the components that include the incident's monitor, using the monitor's current name. */
+/**
+ * Returns the status page components that contain the incident's monitor. The monitor is matched by
+ * its current name.
+ */
 function affectedComponents(page?: StatusPage, incident?: Incident): string[] {
   const name = incident && live.value?.items.get(incident.subject.id)?.name;
   return pageComponents(page)
@@ -174,8 +177,8 @@ interface NewUpdateFormProps {
 }
 
 export function NewUpdateForm({ post, initial = {}, onDone }: NewUpdateFormProps): JSX.Element {
-  // Only the user's edits are stored, so that other fields stay current if someone updates the
-  // post.
+  // Store only the fields that the user has edited. The other fields are read from `post`, so they
+  // stay current if someone else updates the post.
   const [edits, change] = useDraft(() => initial);
   const update = {
     state: edits.state ?? currentPostState(post, now()),

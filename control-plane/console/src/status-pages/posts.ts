@@ -37,7 +37,10 @@ export const toDisplayState = ({
 export const toApiState = (state: PostDisplayState): { state: PostState; cancelled?: boolean } =>
   state === "cancelled" ? { state: "over", cancelled: true } : { state };
 
-/** The state that visitors see at `now`. Scheduled maintenance starts and ends automatically. */
+/**
+ * Returns the state that visitors see at the time `now`. Scheduled maintenance starts and ends
+ * automatically.
+ */
 export function currentPostState(
   { kind, updates, starts_at, ends_at }: StatusPost,
   now: number,
@@ -69,6 +72,6 @@ export const COMPONENT_STATES = {
   disrupted: "Outage",
 };
 
-/** Returns the most recent impact that any of the updates specifies. */
+/** Returns the impact of the latest update that specifies an impact. */
 export const impactAfter = (updates: { impact?: Impact | null }[]): Impact =>
   updates.findLast(({ impact }) => impact)?.impact ?? "disrupted";

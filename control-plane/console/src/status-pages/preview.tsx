@@ -49,6 +49,7 @@ export function StatusPagePreview({ page }: { page: NewStatusPage }): JSX.Elemen
   }, [page]);
 
   // The iframe inherits the console's Content Security Policy, which blocks `<style>` elements.
+  // Apply the page's root styles from JavaScript instead.
   const applyStyles = (): void => {
     const root = frame.current?.contentDocument?.documentElement;
     if (!root) return;

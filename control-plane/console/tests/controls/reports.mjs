@@ -1,5 +1,5 @@
-// Lists the API operations for SLOs, report schedules and corrections that the console doesn't
-// call. coverage.test.mjs reads these exceptions.
+// coverage.test.mjs checks that the console supports the whole API. This file lists the exceptions
+// for SLOs, report schedules and corrections.
 const SAME_FIELDS_AS_LIST_ENDPOINT = { reason: "The list has the same fields." };
 const CONSOLE_USES_PUT = { reason: "The form sends all fields with PUT." };
 

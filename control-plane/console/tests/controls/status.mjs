@@ -1,5 +1,5 @@
-// Lists exceptions to coverage.test.mjs, which checks that the console supports the whole API. This
-// file covers status pages, maintenance windows and silences.
+// coverage.test.mjs checks that the console supports the whole API. This file lists the exceptions
+// for status pages, maintenance windows and silences.
 const SAME_FIELDS_AS_LIST_ENDPOINT = { reason: "The list has the same fields." };
 const CONSOLE_USES_PATCH = { reason: "The forms use PATCH." };
 

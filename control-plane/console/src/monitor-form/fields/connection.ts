@@ -22,7 +22,8 @@ export const showOnlyWithTls = (fields: FieldDefinition[]): FieldDefinition[] =>
 
 export const TLS_FIELDS: FieldDefinition[] = showOnlyWithTls([
   {
-    // HTTP monitors store this as `http.verify`, because older agents don't support `tls.verify`.
+    // HTTP monitors store this setting as `http.verify`, because older agents don't support
+    // `tls.verify`.
     path: "tls.verify",
     otherPaths: ["http.verify"],
     label: "Verify the TLS certificate",

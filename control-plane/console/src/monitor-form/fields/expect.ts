@@ -13,7 +13,7 @@ const KINDS_BY_COMPARED_PROPERTY: Record<Aspect, Kind[]> = {
   http_version: ["http"],
 };
 
-/** Returns a copy of the field for each check type, with an example assertion for that type. */
+/** Returns one copy of the field for each check type. Each copy has its own example assertion. */
 const assertionFields = (
   field: Pick<FieldDefinition, "path" | "label" | "hint">,
 ): FieldDefinition[] =>

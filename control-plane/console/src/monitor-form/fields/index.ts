@@ -34,8 +34,8 @@ import {
 import { FLOW_STEPS_FIELD } from "./steps";
 
 /**
- * Domain and heartbeat monitors default to an hour, because domain registries are rate limited and
- * cron jobs run infrequently.
+ * Domain and heartbeat monitors default to an interval of one hour. Domain registries have rate
+ * limits, and cron jobs run infrequently.
  */
 export const defaultInterval = (kind: unknown): string =>
   kind === "domain" || kind === "heartbeat" ? "1h" : "30s";

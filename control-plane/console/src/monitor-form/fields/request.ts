@@ -146,7 +146,8 @@ export const REQUEST_FIELDS: FieldDefinition[] = [
 ];
 
 /**
- * Sets a GraphQL field. Removes `http.graphql` once it is empty, because the API would reject it.
+ * Sets a field in `http.graphql`. If no fields remain, `http.graphql` is removed, because the API
+ * rejects an empty object.
  */
 function withGraphql(spec: FormValues, field: string, value: unknown): FormValues {
   const mergedGraphql = { ...(valueAt(spec, "http.graphql") ?? {}), [field]: value };

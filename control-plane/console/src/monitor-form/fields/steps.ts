@@ -1,5 +1,5 @@
-// Defines the fields for the steps of flow and TCP monitors. The editor wraps each step in an
-// object, `{ step }`, so every field path starts with `step`.
+// Defines the form fields for the steps of flow and TCP monitors. The editor wraps each step in the
+// object `{ step }`, so every field path starts with `step`.
 import { methodValues } from "../../api/types";
 import {
   type FieldDefinition,
@@ -18,7 +18,10 @@ const MAX_TCP_STEPS = 16;
 export const allowsBody = (method: unknown = "GET"): boolean =>
   method !== "GET" && method !== "HEAD";
 
-/** A lone variable, such as `{{next}}`, is treated as a full URL. */
+/**
+ * Whether the text is a full URL rather than a path. A lone variable such as `{{next}}` counts as a
+ * URL.
+ */
 const isUrl = (pathOrUrl: unknown): boolean =>
   /^(https?:|\{\{[^{}]+\}\}$)/i.test(String(pathOrUrl));
 
