@@ -29,8 +29,9 @@ ALERTMANAGER_POLL_SECONDS = 0.5
 class Alert:
     service: str
     team: str
-    # PagerDuty's deduplication key, Opsgenie's alias, or Alertmanager's `incident` label. An
-    # incident that alerts again gets a second key.
+    # The key identifies the alert in the receiving service. It is PagerDuty's deduplication key,
+    # Opsgenie's alias, or Alertmanager's `incident` label. If an incident alerts a second time, the
+    # new alert has a different key.
     key: str
     is_critical: bool
     opened_at: float
@@ -48,7 +49,10 @@ def team_channels(team: str) -> list[str]:
 
 class AlertReceivers:
     def __init__(self, installation: Installation) -> None:
-        """Starts the receivers, and creates a non-default channel for each."""
+        """Starts the alert receivers, and creates their notification channels.
+
+        None of these channels is a default channel.
+        """
         self.alerts: list[Alert] = []
         self.address = installation.servers.listen(installation.host, self.handle_alert_request)
         self.alertmanager = Api(free_address(installation.host))

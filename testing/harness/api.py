@@ -55,7 +55,10 @@ class Api:
         return json.loads(text) if text else None
 
     def metric(self, series: str) -> float:
-        """Returns the value of a series, given as `name{labels}`, or 0 if it has no sample yet."""
+        """Returns the current value of a Prometheus series, or 0 if it has no sample yet.
+
+        `series` has the form `name{labels}`.
+        """
         lines = self.raw_request("GET", "/metrics")[1].decode().splitlines()
         return next((float(line.split()[-1]) for line in lines if line.startswith(series)), 0.0)
 

@@ -1,4 +1,4 @@
-"""Interruptible waits, and conversions for the API's time formats."""
+"""Helpers for waiting, and for converting the API's time formats. Waits can be interrupted."""
 
 import threading
 import time
@@ -11,7 +11,7 @@ INTERRUPTED = threading.Event()
 
 
 class HarnessError(Exception):
-    """The test cannot continue, for example because a process failed to start."""
+    """Raised when a test cannot continue, for example because a process failed to start."""
 
 
 def sleep(seconds: float) -> None:

@@ -44,8 +44,8 @@ class Collector:
             "otlp-exporter-protocol": "http",
             "otlp-exporter-compression": "gzip",
         }
-        # rotel is linked to libpython, which pyenv and conda install outside the loader's search
-        # path.
+        # rotel needs the libpython shared library. pyenv and conda install that library in a
+        # non-standard directory, so add the directory to the search path.
         rotel_command = [
             "env",
             f"LD_LIBRARY_PATH={sysconfig.get_config_var('LIBDIR')}",

@@ -33,13 +33,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure() -> None:
-    # scripts/with-postgres forwards Ctrl-C as SIGTERM, which would otherwise skip `finally` blocks.
+    # Handle SIGTERM like Ctrl-C, so that `finally` blocks still run. This is needed because
+    # scripts/with-postgres turns Ctrl-C into SIGTERM.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
 
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Orders and shards the tests that remain after `-k` and `-m`."""
+    """Puts slow tests first, and selects the tests for this `--part`.
+
+    This hook runs after pytest has applied its `-k` and `-m` filters.
+    """
     selected_tests = sorted(items, key=lambda item: not item.get_closest_marker("slow"))
     if "HYPERVERGE_TEST_CAMPAIGN" not in os.environ:
         selected_tests = [
@@ -55,9 +59,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.fixture(autouse=True)
 def isolate_namespace_test(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Runs a `namespace` test, including its `setUp`, in a child pytest process.
+    """Reruns a test in a child pytest process if the test has the `namespace` marker.
 
-    A child is necessary because a process with threads cannot enter a user namespace.
+    The child process also runs the test's `setUp`. This process can't enter a user namespace
+    itself, because it has threads.
     """
     test = request.node
     if not test.get_closest_marker("namespace") or request.config.getoption("inside_namespace"):

@@ -26,7 +26,10 @@ class HttpServers:
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
     def stop(self) -> None:
-        """Stops all servers once the requests in progress have finished. Doesn't block."""
+        """Asks all servers to stop, and returns immediately.
+
+        Requests in progress may still finish.
+        """
 
         async def drain() -> None:
             if requests := asyncio.all_tasks() - {asyncio.current_task()}:
@@ -71,7 +74,7 @@ class HttpServers:
 
 
 def create_notification_recorder(notifications: dict[str, Notification]) -> Handler:
-    """Returns a webhook handler that records notifications by ID, ignoring redeliveries."""
+    """Returns a webhook handler that stores each notification by ID. It ignores redeliveries."""
 
     async def handle(headers: Mapping[str, str], body: bytes) -> int:
         notifications.setdefault(

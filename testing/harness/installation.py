@@ -46,25 +46,28 @@ class Installation:
         host: str | None = None,
         receive: Handler | None = None,
     ) -> None:
-        """If `receive` is given, it handles webhook requests, and `notifications` stays empty."""
+        """By default, webhook requests are recorded in `notifications`.
+
+        Pass `receive` to handle the requests yourself instead.
+        """
         self.bin_dir = bin_dir.resolve()
         self.directory = directory
         self.cleanup = ExitStack()
         self.servers = HttpServers()
         self.network = f"127.{100 + secrets.randbelow(150)}"
         self.host = host or f"{self.network}.0.1"
-        # Each target gets its own /24 network, so that its incidents aren't grouped with those of
-        # other targets.
+        # Each target gets its own /24 network, because the control plane groups incidents within a
+        # network.
         self.target_hosts = cycle(f"{self.network}.{number}.1" for number in range(1, 256))
         self.notifications: dict[str, Notification] = {}
         self.webhook = self.servers.listen(
             self.host, receive or create_notification_recorder(self.notifications)
         )
-        # The agents that `require_alive` checks, usually keyed by region.
+        # `require_alive` verifies that these agents are running. The key is usually the region.
         self.agents: dict[str, Agent] = {}
         self.agent_numbers = count()
-        # Timeline tests hold this lock during edits and while the control plane is stopped, so that
-        # a shutdown never interrupts an edit.
+        # This lock keeps a control plane shutdown from interrupting a monitor edit. Timeline tests
+        # hold it during each edit, and while the control plane is stopped.
         self.edit_lock = threading.Lock()
         self.mailbox = Mailbox(self.servers, self.host)
         self.settings: Config = {
@@ -95,7 +98,7 @@ class Installation:
         )
 
     def new_control_plane(self, address: str, settings: Config | None = None) -> ControlPlane:
-        """Configures a replica that serves HTTP and QUIC on `address`, without starting it."""
+        """Configures a control plane replica, but doesn't start it. It will listen on `address`."""
         listeners = {
             "server.listen": address,
             "server.public_url": f"http://{address}",

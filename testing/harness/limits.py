@@ -4,15 +4,15 @@ REGIONS = ("east", "north", "west")
 # Tests use these values for the settings `liveness.grace` and `correlator.group_wait`.
 LIVENESS_GRACE_SECONDS = 5.0
 GROUP_WAIT_SECONDS = 5.0
-# If the target servers freeze for longer than this, checks are delayed, so timeline tests widen
-# their tolerance.
+# A pause in the target servers counts as a stall if it lasts longer than this. Stalls delay checks,
+# so timeline tests add the stalled time to their tolerance.
 SERVER_STALL_THRESHOLD_SECONDS = 0.5
 
 WAIT_TIMEOUT = 90.0
 REQUEST_TIMEOUT = 30.0
 START_TIMEOUT = 90.0
 STOP_TIMEOUT = 40.0
-# An agent can take a minute to reconnect after the control plane is killed, and history is only
-# corrected after that.
+# How long to wait for the control plane to report correct results. After a crash, an agent can take
+# a minute to reconnect and upload its missing results.
 SETTLE_TIMEOUT = 120.0
 POLL_INTERVAL = 0.2

@@ -1,4 +1,4 @@
-"""Runs a PostgreSQL primary and a synchronous standby, which swap roles at each failover.
+"""Runs a PostgreSQL primary and a synchronous standby. They swap roles at each failover.
 
 The Rust scenarios run this module as a child process: see `main`.
 """
@@ -19,8 +19,8 @@ from .database import query
 from .limits import START_TIMEOUT, STOP_TIMEOUT
 
 WITH_POSTGRES_SCRIPT = Path(__file__).parents[2] / "scripts" / "with-postgres"
-# A promoted server also waits for a standby, so every commit is on two servers. fsync is
-# unnecessary, because the tests crash processes rather than the host.
+# Both servers use synchronous replication, so every commit reaches two servers, even after a
+# failover. fsync is off, because the tests crash only processes and never the host.
 POSTGRES_SETTINGS = (
     "synchronous_standby_names=*",
     "wal_keep_size=256MB",
@@ -100,7 +100,10 @@ class PostgresPair:
         )
 
     def create_server(self, address: str, program: str, *options: str) -> None:
-        """Runs `program` to create a data directory, then starts PostgreSQL at `address`."""
+        """Creates a data directory with `program`, such as initdb.
+
+        Then starts PostgreSQL at `address`.
+        """
         if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_TIMEOUT) != 0:
             raise HarnessError(f"{program} failed: {(self.directory / 'log').read_text()[-1_000:]}")
         self.start(address)
@@ -142,9 +145,10 @@ def postgres_pair() -> Iterator[PostgresPair]:
 
 
 def main() -> None:
-    """Runs one command per line of standard input, and stops the servers at end of file.
+    """Starts both servers, and then reads one command per line from standard input.
 
-    Prints the URLs of the primary and the standby at startup and after each command.
+    Prints the primary and standby URLs at startup, and again after each command. Stops the servers
+    when the input ends.
     """
     with postgres_pair() as pair:
         while True:

@@ -1,4 +1,4 @@
-"""Runs a test in a child process, without leaving its servers behind."""
+"""Runs a test in a child process, and then kills any servers that the test left running."""
 
 import os
 import shlex
@@ -10,7 +10,10 @@ from pathlib import Path
 
 
 def run_in_process_group(command: Sequence[str], cwd: Path) -> None:
-    """Runs a command that must succeed, then kills its process group, even after a timeout."""
+    """Runs a command, and fails if the command fails.
+
+    Afterwards, this function always kills the command's process group, even after a timeout.
+    """
     with subprocess.Popen(command, cwd=cwd, stdin=subprocess.DEVNULL, process_group=0) as process:
         try:
             exit_code = process.wait()

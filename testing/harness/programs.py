@@ -17,7 +17,10 @@ Config = Mapping[str, object]
 
 
 def clean_environment() -> dict[str, str]:
-    """Returns the environment without the variables that would override a configuration file."""
+    """Returns the environment without `HYPERVERGE_*` variables.
+
+    They would override the config file.
+    """
     return {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
 
 
@@ -41,7 +44,7 @@ class Program:
         self.configure(settings)
 
     def configure(self, settings: Config) -> None:
-        """Adds or replaces settings in the configuration file, without reloading the process."""
+        """Adds or replaces settings in the configuration file. A running process isn't reloaded."""
         self.settings.update(settings)
         self.config.write_text(
             "".join(f"{key} = {json.dumps(value)}\n" for key, value in self.settings.items())
@@ -111,7 +114,8 @@ class Program:
 
         This reads the process's CPU clock, because the tick counts in /proc are too coarse.
         """
-        # This is how clock_getcpuclockid(3) encodes the clock ID on Linux.
+        # `~pid << 3 | 2` is the Linux clock ID for a process's CPU time. See
+        # clock_getcpuclockid(3).
         return time.clock_gettime(~self.pid << 3 | 2)
 
     def require_alive(self) -> None:

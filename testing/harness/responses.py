@@ -53,8 +53,8 @@ class Incident:
         return Incident(
             id=item["id"],
             monitor=item["subject"]["id"],
-            # If too few regions have data to confirm an outage, the incident's verdict is
-            # `unknown`, but its notifications say `down`.
+            # An incident has the verdict `unknown` if too few regions have data to confirm the
+            # outage. Its notifications still say `down`, so use `down` here too.
             verdict="down"
             if (item["verdict"], item["scope"]) == ("unknown", "local")
             else item["verdict"],
@@ -81,10 +81,11 @@ class Notification:
     span: Span
     opening_included: bool
     group: str | None
-    # The names of the grouped monitors that this notification reports on.
+    # For a group notification, the names of the monitors that it covers.
     members: frozenset[str]
     summary: str
-    # Whether this is a recovery notification. Older releases only indicate that in the summary.
+    # Whether this notification announces a recovery. In older releases, only the summary text says
+    # so.
     is_recovery: bool
 
     @staticmethod
@@ -145,7 +146,10 @@ class StatusPage:
 
 @dataclass(frozen=True)
 class StatusPageObservation:
-    """Pairs a monitor's status page component with its history up to the page's timestamp."""
+    """What a status page shows for one monitor.
+
+    For comparison, `history` holds the monitor's history up to the page's timestamp.
+    """
 
     page: StatusPage
     part: PageComponent
@@ -157,7 +161,8 @@ class UptimeReportRow:
     time: History
     is_deleted: bool
     outages: list[Span]
-    # The error budget used by the monitor's SLO. Tests use the monitor ID as the SLO's title.
+    # The seconds of downtime counted against the monitor's SLO. To find the SLO, the tests use the
+    # monitor's ID as the SLO's title.
     bad_seconds: float | None
 
     @staticmethod
@@ -194,14 +199,16 @@ class UptimeReportRow:
 class Observations:
     """Everything that HyperVerge reports about one monitor in one timeline round."""
 
-    # The history of each time range in `GroundTruth.sections`. Empty if the monitor was deleted.
+    # One entry per time range in `GroundTruth.sections`. The list is empty for a deleted monitor.
     history: list[History]
     incidents: list[Incident]
-    # Notifications for the monitor, and for any group that contains one of its incidents.
+    # The notifications about this monitor. They include notifications about its incident groups.
     notifications: list[Notification]
-    # The IDs of the monitor's incident groups that still contain an open incident.
+    # The IDs of this monitor's incident groups, but only of groups that still have an open
+    # incident.
     open_groups: set[str]
-    # Timeline entries by incident ID, for `down` incidents that sent no notification.
+    # Maps an incident ID to its timeline entries. Contains only `down` incidents without
+    # notifications.
     timelines: Mapping[str, list[str]]
     # This is `None` after the test has deleted the round's status pages.
     page: StatusPageObservation | None

@@ -7,7 +7,8 @@ from itertools import pairwise
 from math import inf
 from typing import Literal
 
-# `none` marks time that is excluded from history: before the first check, and while paused.
+# `none` means that the monitor has no history at that time. This applies before its first check,
+# and while it is paused.
 State = Literal["up", "degraded", "down", "unknown", "maintenance", "none"]
 
 
@@ -86,10 +87,10 @@ def split_span(span: Span, times: Iterable[float]) -> list[Span]:
 
 
 def time_in_state(state: State, tracks: Sequence[StateTrack], within: Span) -> Bounds:
-    """Returns bounds for the time spent in `state`.
+    """Returns the minimum and maximum time spent in `state`.
 
-    The lower bound counts time when all tracks are in the state, and the upper bound counts time
-    when any track is.
+    Each track is one possible history of the monitor. The minimum counts the time when all tracks
+    are in `state`. The maximum counts the time when at least one track is.
     """
     lower = upper = 0.0
     for span in split_span(within, (at for track in tracks for at in track.times)):

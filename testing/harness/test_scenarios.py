@@ -10,8 +10,8 @@ from .process_group import run_in_process_group
 
 BIN_DIR = os.environ["HYPERVERGE_TEST_BIN_DIR"]
 TESTING_DIR = Path(__file__).resolve().parents[1]
-# This seed generates every kind of outage, including each kind of overlap with control plane
-# downtime.
+# This seed generates every kind of outage. It also covers each way in which an outage can overlap
+# with control plane downtime.
 TIMELINE_SEED = 86
 
 

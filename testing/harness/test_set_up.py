@@ -1,6 +1,6 @@
 """Tests the build scripts on simulated hosts, without compiling Rust or installing system packages.
 
-Each test runs in a copy of the working tree, with a PATH that hides or replaces some of this host's
+Each test runs in a copy of the working tree. A custom PATH hides or replaces some of this host's
 programs. Only the console test downloads anything. The `hosts` campaign repeats the complete build
 on real Debian systems.
 """
@@ -35,7 +35,10 @@ TIMEOUT_SECONDS = 600
 
 class SetUpTest(unittest.TestCase):
     def setUp(self) -> None:
-        """Simulates an unprivileged user on Debian, with the README's prerequisites and no Node."""
+        """Simulates an unprivileged user on Debian.
+
+        The README's prerequisites are installed, but Node.js isn't.
+        """
         self.scratch = Path(tempfile.mkdtemp(prefix="hyperverge-set-up-"))
         self.addCleanup(shutil.rmtree, self.scratch)
         self.checkout = self.scratch / "my checkout"
@@ -117,7 +120,8 @@ class SetUpTest(unittest.TestCase):
         )
         self.assertEqual(self.shell("scripts/console"), "", "a second run has nothing to do")
 
-        # Restore the wheel's own npm, which doesn't run.
+        # Break npm by replacing it with the broken copy from the Node.js wheel. `set-up` must
+        # repair it.
         self.shell(
             "cd .test/node/bin; cp --remove-destination ../lib/node_modules/npm/bin/npm-cli.js npm"
         )
@@ -177,7 +181,8 @@ class SetUpTest(unittest.TestCase):
             engines, "^20.19.0 || >=22.12.0", "update node_works in scripts/set-up, and this test"
         )
 
-        # Without Python, the check fails exactly when Node would have to be downloaded.
+        # Downloading Node.js requires Python. With Python hidden, the script therefore exits with 1
+        # exactly when it rejects the installed Node.js version.
         self.hide_programs("python3")
         self.install_fake_program("npm", "echo 10.9.0")
         exit_code_by_version = {

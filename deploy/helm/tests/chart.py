@@ -1,4 +1,4 @@
-"""Renders the Helm chart for the chart tests, which scripts/campaigns/kubernetes runs."""
+"""Renders the Helm chart for tests. scripts/campaigns/kubernetes runs those tests."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-"""Tests the discovery Deployment and its RBAC permissions."""
+"""Tests for the discovery Deployment and its RBAC permissions."""
 
 import unittest
 

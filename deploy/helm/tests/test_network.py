@@ -1,4 +1,4 @@
-"""Tests which paths the chart's ingress exposes, and which traffic its network policies allow."""
+"""Tests for the Helm chart's ingress paths and network policies."""
 
 import unittest
 
@@ -25,7 +25,10 @@ def allowed_peers(objects, name, direction):
 
 
 def peer_name(peer):
-    """Identifies a peer by the number passed to `ip_block_yaml`, or by its component label."""
+    """Returns a short name for a NetworkPolicy peer.
+
+    An IP block is named by the second number of its address. A pod is named by its component label.
+    """
     if "ipBlock" in peer:
         return int(peer["ipBlock"]["cidr"].split(".")[1])
     return peer["podSelector"]["matchLabels"]["app.kubernetes.io/component"]

@@ -1,4 +1,4 @@
-"""Tests that Helm values from earlier releases still work, and that workloads can be upgraded."""
+"""Tests for upgrading from earlier releases of the Helm chart. Old values files must still work."""
 
 import shutil
 import subprocess
@@ -60,7 +60,8 @@ def fields_preserved_by_upgrade(item):
     main_container = all_containers(item)[-1]
     spec = {key: value for key, value in item["spec"].items() if key != "template"}
     placement = [pod_spec(item).get(key) for key in ("nodeSelector", "imagePullSecrets", "volumes")]
-    # Ignore PROXIED_METRICS, which was added on purpose to hide /metrics from the ingress.
+    # Earlier charts don't set PROXIED_METRICS, so leave it out of the comparison. The variable was
+    # added on purpose, to hide /metrics from the ingress.
     variables = {
         name: value
         for name, value in env_vars(main_container).items()

@@ -23,7 +23,8 @@ BACKLOG_RESULTS_PER_MONITOR = 60
 MAX_EXTRA_DELAY_SECONDS = 10.0
 TARGET_HOST_COUNT = 100
 APPLY_BATCH_SIZE = 1_000
-# Each measurement of the alert delay needs a new canary monitor, because the target stays down.
+# A canary is a monitor that the benchmark breaks on purpose, to time its alert. A broken canary
+# stays down, so each measurement needs a new canary.
 CANARY_COUNT = 100
 WAIT_TIMEOUT_SECONDS = 900.0
 
@@ -47,12 +48,13 @@ def start_tcp_targets(installation: Installation) -> list[str]:
 
 
 class CanaryMonitor:
-    """A monitor whose target can be made to fail, to measure the time until its alert arrives."""
+    """A monitor that the benchmark breaks on purpose, to measure how long its alert takes."""
 
     def __init__(self, installation: Installation, number: int) -> None:
         self.installation = installation
         self.status = 200
-        # Outages with the same error would be grouped, so each canary has its own.
+        # The control plane groups outages that have the same error. Give each canary a different
+        # HTTP status, so that it gets a separate alert.
         self.error_status = 500 + number
         target = installation.servers.listen(next(installation.target_hosts), self.respond)
         monitor = {
@@ -67,7 +69,10 @@ class CanaryMonitor:
         return self.status
 
     def measure_alert_delay(self) -> float:
-        """Makes the target fail, and returns the seconds until the webhook is notified."""
+        """Makes the target fail.
+
+        Returns the number of seconds until the alert reaches the webhook.
+        """
         if any(
             notification.monitor == self.id
             for notification in list(self.installation.notifications.values())
@@ -135,7 +140,8 @@ def measure_backlog_delay(installation: Installation, monitor_count: int, interv
     delays = []
     installation.api.log_in()
 
-    # Agents back off during a long outage. Exclude that wait, because the backlog doesn't cause it.
+    # After a long outage, agents wait a while before they reconnect. The backlog doesn't cause that
+    # wait, so start timing only after the agents have connected.
     wait_for(
         "the agents to connect",
         lambda: oldest_agent_heartbeat_time(installation) > stopped_at,

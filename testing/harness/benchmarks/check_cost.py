@@ -17,8 +17,8 @@ from harness.http_servers import PATH_HEADER, HttpServers
 from harness.installation import Installation, new_installation
 from harness.limits import START_TIMEOUT
 
-# The CPU time that each check variant may use, as a multiple of the `plain` variant's CPU time.
-# Each variant has its own agent, in a region that is named after the variant.
+# The CPU limit for each variant of the check, relative to the `plain` variant. Each variant runs on
+# a separate agent. The agent's region has the same name as the variant.
 MAX_CPU_RATIOS = {"plain": 1.0, "token": 1.1, "schema": 3.0}
 WARM_UP_SECONDS = 10
 # Batches are small, because a debug build of the control plane compiles JSON schemas slowly.
@@ -129,7 +129,8 @@ def start_checks(installation: Installation, target: OAuthProtectedApi, count: i
 
     apply_monitors(installation.api, target, 1)
     wait_for("the first checks", all_monitors_are_up, START_TIMEOUT)
-    # Stop the agents first, because a debug control plane can't store results at the full rate.
+    # Stop the agents before adding the remaining monitors. A debug build of the control plane is
+    # too slow to store all of their results.
     for agent in installation.agents.values():
         agent.stop(kill=False)
 
@@ -167,7 +168,8 @@ def measure_check_cpu(installation: Installation, monitors: int, seconds: int) -
     check_counts_by_variant = {
         variant: usage_after[variant][1] - usage_before[variant][1] for variant in MAX_CPU_RATIOS
     }
-    # An agent uses more CPU per check when it runs fewer checks, so all agents must keep the rate.
+    # The CPU time per check rises when an agent runs fewer checks. The comparison is therefore only
+    # fair if every agent ran nearly all of its checks.
     assert min(check_counts_by_variant.values()) >= 0.95 * monitors * seconds, (
         f"checks are missing: {check_counts_by_variant}"
     )

@@ -16,13 +16,14 @@ HOUR = 3_600
 DAY = 24 * HOUR
 APPLY_BATCH_SIZE = 200
 GENERATION_TIMEOUT_SECONDS = 1_800.0
-# Durations in milliseconds of DNS, connect, TLS, server processing and transfer.
+# The duration of each request phase in milliseconds. The order is DNS, connect, TLS, server
+# processing and transfer.
 PhaseDurations = list[float]
 
 
 @dataclass(frozen=True)
 class PastPeriod:
-    """A period that started `ago` and continued for `lasts`. Both are durations, such as `20h`."""
+    """A period in the past. For example, `ago="20h", lasts="1h"` ended 19 hours ago."""
 
     ago: str
     lasts: str
@@ -45,25 +46,28 @@ class MonitorPlan:
 
 @dataclass(frozen=True)
 class HistoryPlan:
-    """The input of `generate-past`. Field names, including nested ones, are its JSON keys."""
+    """The input of the `generate-past` command.
+
+    The plan is serialised to JSON, so all field names must match the keys that the command expects.
+    """
 
     length: str
-    # How much recent history to store as individual rows. A real installation compacts results
-    # after 1 to 7 hours.
+    # Results within this duration of the present are stored as individual rows. Older results are
+    # compacted. A real installation compacts results after 1 to 7 hours.
     recent: str = "4h"
     monitors: list[MonitorPlan] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
 class GeneratedCheck:
-    """The exact result of a generated check, before the control plane rounded it for storage."""
+    """The exact result of a generated check. The control plane stores only a rounded copy."""
 
     at: float
     succeeded: bool
     duration_ms: float
 
 
-# Keyed by monitor name and region.
+# Maps (monitor name, region) to the checks of that monitor in that region.
 ChecksBySeries = dict[tuple[str, str], list[GeneratedCheck]]
 
 

@@ -1,4 +1,4 @@
-"""Copies generated history between monitors in SQLite, which is much faster than generating it."""
+"""Copies check history from one monitor to another in SQLite. Copying is faster than generating."""
 
 import sqlite3
 from collections.abc import Iterable
@@ -7,10 +7,10 @@ from pathlib import Path
 
 
 def copy_history(file: Path, compacted_days: Iterable[int]) -> None:
-    """Fills in each monitor that has no history by copying from a monitor that does.
+    """Copies existing history to the monitors that have no history yet.
 
-    Older results are stored in compacted form, in the `segments` table. Those results are copied
-    only for `compacted_days`, which are UTC days since the Unix epoch.
+    The `segments` table holds older, compacted results. This function copies segments only for the
+    days in `compacted_days`. Each day is a number of UTC days since the Unix epoch.
     """
     with closing(sqlite3.connect(file)) as database, database:
 

@@ -12,7 +12,8 @@ BASE_MONITOR_COUNT = 800
 MAX_GROWTH_FACTOR = 12
 RUNS_PER_SIZE = 3
 MAX_URL_LIST_ROWS = 200_000
-# Long enough that the monitor names collide after truncation. The URL is never requested.
+# The importer derives monitor names from URLs, and truncates long names. This URL is long enough to
+# make the truncated names collide. The URL is never requested.
 LONG_URL = "https://shop.example/" + "a" * 80
 
 

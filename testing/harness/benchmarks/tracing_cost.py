@@ -24,7 +24,7 @@ from harness.limits import START_TIMEOUT
 
 MAX_TRACED_CPU_RATIO = 1.03
 CHECK_INTERVAL_SECONDS = 5
-# Long enough for the control plane to finish the background jobs that new monitors trigger.
+# New monitors trigger background jobs in the control plane. Wait for those jobs before measuring.
 WARM_UP_SECONDS = 45
 API_REQUESTS_PER_SECOND = 5
 
@@ -46,7 +46,10 @@ class CpuUsage:
 
 
 class MeasuredInstallation:
-    """An installation with one agent and a target. `variables` configures OpenTelemetry export."""
+    """An installation with one agent and one target.
+
+    `variables` holds the environment variables that configure OpenTelemetry export.
+    """
 
     def __init__(self, stack: ExitStack, bin_dir: Path, variables: Mapping[str, str]) -> None:
         self.requested_paths: set[str] = set()
@@ -159,7 +162,7 @@ def main() -> int:
     ]
 
     def report_overhead(*processes: str) -> float:
-        # Both installations run the same schedule, so total CPU times are directly comparable.
+        # Both installations run the same checks, so their total CPU times can be compared directly.
         times = [
             [sum(getattr(usage, process) for process in processes) for usage in run] for run in runs
         ]

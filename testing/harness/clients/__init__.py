@@ -1,5 +1,5 @@
-"""Tests API clients that are generated from the OpenAPI document.
+"""Tests for the API clients that are generated from the OpenAPI document.
 
-Run the tests with `make campaign NAME=clients`. A new resource or channel kind needs a case in
-cases.py, and a new monitor kind needs one in monitors.py.
+Run the tests with `make campaign NAME=clients`. When you add a resource or a channel kind, add a
+case to cases.py. When you add a monitor kind, add a case to monitors.py.
 """

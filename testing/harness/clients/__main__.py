@@ -98,7 +98,8 @@ def check_typescript(workspace: ClientWorkspace) -> None:
 def check_go(workspace: ClientWorkspace) -> None:
     shutil.copy(REPOSITORY_ROOT / "deploy/openapi-generator/go.yaml", workspace.directory)
     workspace.generate_client("go-client")
-    # GOPATH mode takes the client's only dependency from the Debian package.
+    # Build in GOPATH mode, so that Go downloads nothing. The client has only one dependency, and a
+    # Debian package installs it in /usr/share/gocode.
     env = {
         **os.environ,
         "GO111MODULE": "off",
@@ -120,8 +121,8 @@ def check_language(language: str, binaries: Path, directory: Path) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     with closing(Installation(binaries, directory, {})) as installation:
-        # The first start creates the keys. After that, only the API runs, so no background task
-        # changes a resource.
+        # Start the control plane once to create its keys. Then restart it with only the API role,
+        # so that no background task can change a resource during the test.
         installation.control_plane.start_and_wait()
         installation.control_plane.shut_down()
         installation.control_plane.start_and_wait("--roles", "api")

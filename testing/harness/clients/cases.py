@@ -1,4 +1,4 @@
-"""Defines the test resources that each generated API client creates, edits and deletes."""
+"""Defines sample resources. The tests create, edit and delete them with each generated client."""
 
 import base64
 from dataclasses import dataclass, field
@@ -19,7 +19,8 @@ LOGO_BASE64 = base64.b64encode(b'<svg xmlns="http://www.w3.org/2000/svg"/>').dec
 class ResourceCase:
     collection: str
     body: Json
-    # Merge patches that each change one field. An editable resource needs at least one.
+    # JSON merge patches to apply to the resource. Each patch changes one field. Provide at least
+    # one patch if the resource can be edited.
     patches: list[Json] = field(default_factory=list)
 
 
@@ -97,7 +98,8 @@ def channel_cases(receiver_url: str) -> list[ResourceCase]:
         body: Json = {"name": f"{kind}-{index}", "kind": kind, "config": config, **common_fields}
         patches: list[Json] = [{"templates": {"title": "Alert"}}]
         if kind == "email":
-            # This name is also a reserved API path segment, so the responses contain `warnings`.
+            # `coverage` is a reserved word in API paths. Using it as a name makes the API return
+            # `warnings`, so the client must parse that field too.
             body["name"] = "coverage"
         if kind == "telegram":
             body["remind_every"] = "2h"
@@ -260,7 +262,7 @@ def all_cases(receiver_url: str) -> list[ResourceCase]:
 
 
 def require_case_for_every_kind(cases: list[ResourceCase], document: Json) -> None:
-    """Fails if a resource, monitor kind or channel kind in the OpenAPI document is untested."""
+    """Fails unless `cases` covers every resource, monitor kind and channel kind in the API."""
     paths = document["paths"]
     schemas = document["components"]["schemas"]
     required_names = {

@@ -1,4 +1,7 @@
-"""Defines test monitors of every kind. Non-default options reveal any field that a client drops."""
+"""Defines a sample monitor of every kind.
+
+The monitors use non-default options, so that the test notices if a client drops a field.
+"""
 
 from .client import Json
 
@@ -120,7 +123,10 @@ TCP_STEPS = [
 
 
 def build_monitor(name: str, target: str, **options: object) -> Json:
-    """Returns a monitor whose kind is the part of `name` before the first hyphen."""
+    """Builds a monitor.
+
+    Its kind is the first word of its name: `http-stream` has the kind `http`.
+    """
     common_fields = {
         "title": "Café",
         "labels": {"team": "payments", "tier": "1"},
@@ -255,8 +261,8 @@ SAMPLE_MONITORS = [
     ),
 ]
 
-# Patches to nested fields, by monitor name. They detect a client that fills in defaults, which
-# would reset the sibling fields.
+# Maps a monitor name to patches that each change one nested field. A faulty client would add
+# default values to such a patch, and so reset the neighbouring fields.
 NESTED_PATCHES: dict[str, list[Json]] = {
     "http": [
         {"http": {"redirects": 3}},

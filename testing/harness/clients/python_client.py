@@ -1,4 +1,4 @@
-"""Sends requests through the models of the client that openapi-generator created."""
+"""Sends API requests through the generated Python client, which openapi-generator creates."""
 
 import importlib
 import inspect
@@ -30,7 +30,7 @@ class PythonClient:
             parameters = list(inspect.signature(method).parameters.values())
             annotation = parameters[len(arguments)].annotation
             model = getattr(annotation, "__origin__", annotation)
-            # Build patches with `model_validate`, which is equivalent to calling the constructors.
+            # For a patch, `model_validate` builds the same object as a user's constructor call.
             arguments.append(
                 model.model_validate(call.body) if call.is_partial else model.from_dict(call.body)
             )
@@ -42,9 +42,10 @@ class PythonClient:
         return response.status_code, response.data and self.to_json(response.data)
 
     def to_json(self, model: Any) -> Json:
-        """Serialises a model, including the read-only attributes that `to_dict` omits.
+        """Converts a client model to JSON.
 
-        `revision` is taken only from `to_dict`, so that the test fails if it becomes read-only.
+        The model's `to_dict` omits read-only fields, so this method adds them back. It doesn't add
+        `revision`, because the test must fail if `revision` ever becomes read-only.
         """
         attributes = {
             field.alias or name: getattr(model, name)

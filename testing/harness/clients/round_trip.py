@@ -1,4 +1,7 @@
-"""Creates, edits and deletes resources with a generated client, and verifies them over raw HTTP."""
+"""Creates, edits and deletes resources through a generated client.
+
+The results are verified with plain HTTP requests.
+"""
 
 import json
 import re
@@ -15,7 +18,7 @@ TIMESTAMP_PATTERN = re.compile(r"\d{4}-\d\d-\d\dT")
 
 
 def flatten(value: Any, path: str = "") -> Json:
-    """Maps the path of each scalar to its value. Null is the same as an absent field."""
+    """Flattens nested JSON: `{"a": {"b": 1}}` becomes `{"/a/b": 1}`. Null values are dropped."""
     if isinstance(value, dict | list):
         children = value.items() if isinstance(value, dict) else enumerate(value)
         return {
@@ -98,7 +101,8 @@ class RoundTripTester:
     ) -> None:
         item = self.operation_ids_by_method(f"{case.collection}/{{id}}")
         path = f"{case.collection}/{stored_resource['id']}"
-        # Redacted values can't be compared directly, but a PUT that changed one would increment the
+        # The API hides secret values, so the test can't compare them directly. Instead, send the
+        # original body again. If the client stored a wrong secret, this PUT increments the
         # revision.
         self.api.call("PUT", path, case.body)
         assert_fields_match("POST", self.api.call("GET", path), stored_resource)
@@ -132,12 +136,16 @@ class RoundTripTester:
                 stored_resource,
             )
 
-        # The patches incremented the revision, so the earlier response must now get HTTP 412.
+        # These calls carry the revision from before the patches. That revision is now outdated, so
+        # the API must reject the calls with HTTP 412.
         for call in write_back_calls:
             self.send(call, expected=(412,))
 
     def check_other_responses(self) -> None:
-        """Checks that the client parses `apply` and every JSON GET that has no parameters."""
+        """Checks that the client can parse other JSON responses.
+
+        This covers the `apply` endpoint, and every GET endpoint without parameters.
+        """
         resource = {"kind": "Route", "name": "applied", "channels": ["hook"]}
         result = self.send(
             OperationCall(
@@ -162,7 +170,11 @@ class RoundTripTester:
                 self.send(OperationCall(operation["operationId"]))
 
     def check_user_and_organisation(self) -> None:
-        """Tests users and the organisation, which can't be created by POST or replaced by PUT."""
+        """Tests the client on users and on the organisation.
+
+        These resources need a separate test, because POST can't create them and PUT can't replace
+        them.
+        """
         email = "new@example.com"
         response = self.send(
             OperationCall("invite_person", body={"email": email, "role": "viewer"})

@@ -1,7 +1,8 @@
-"""Sends requests through the client that @hey-api/openapi-ts generated.
+"""Sends API requests through the generated TypeScript client, which @hey-api/openapi-ts creates.
 
-The client passes JSON through unchanged, so only its types can be missing a field. To detect that,
-every request and response is also recorded as a TypeScript literal and type-checked.
+The client passes JSON through unchanged, so it never drops a field at run time. Its types could
+still lack a field. The test therefore writes each request and response as a TypeScript literal, and
+type-checks the literals.
 """
 
 import json

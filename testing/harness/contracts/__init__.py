@@ -1,1 +1,4 @@
-"""Tests OpenAPI and Postman imports against real servers and newman, Postman's CLI runner."""
+"""Tests for importing OpenAPI documents and Postman collections.
+
+The tests use real servers, and Postman's command-line runner (newman).
+"""

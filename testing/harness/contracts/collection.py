@@ -1,4 +1,7 @@
-"""Builds a Postman collection. Each request tests one feature, to make mismatches easy to trace."""
+"""Builds a Postman collection for testing the importer.
+
+Each request uses a single Postman feature, so a failing request points to that feature.
+"""
 
 from typing import Any
 
@@ -7,7 +10,7 @@ from .target import MAX_RESPONSE_SECONDS, PASSWORD, TOKEN, USER
 PostmanObject = dict[str, Any]
 ASSERT_STATUS_200 = "pm.response.to.have.status(200)"
 MAX_RESPONSE_MS = round(MAX_RESPONSE_SECONDS * 1000)
-# Each line completes a Postman assertion that starts with `pm.expect(order`.
+# Each line is the end of a Postman assertion. The test puts `pm.expect(order` in front of it.
 BODY_ASSERTIONS = """\
 .id).to.eql(42)
 .id).to.be.a("number")
@@ -267,9 +270,9 @@ def chained_requests() -> list[PostmanObject]:
 
 
 def requests_by_monitor() -> dict[str, list[PostmanObject]]:
-    """Groups the requests by the monitor that the importer should create from them.
+    """Groups the Postman requests. The importer should create one monitor per group.
 
-    Each group has a key such as `r007`, which is also added to the start of its requests' names.
+    Each group has a key, such as `r007`. The name of every request starts with its group's key.
     """
     groups = [
         *([request] for request in assertion_requests() + auth_requests() + echo_requests()),

@@ -1,4 +1,4 @@
-"""Starts the installation that the import tests use, and runs the HyperVerge CLI against it."""
+"""Starts an installation for the import tests, and runs the HyperVerge CLI against it."""
 
 import json
 import os

@@ -10,7 +10,7 @@ from .proxy import Proxy
 
 @dataclass(frozen=True)
 class SampleOperation:
-    """The API operation whose response the test corrupts, to check that its monitor notices."""
+    """One operation of the API. The test corrupts its response, and expects its monitor to fail."""
 
     monitor: str
     path: str
@@ -20,7 +20,11 @@ class SampleOperation:
 
 @dataclass(frozen=True)
 class SecondRelease:
-    """Deploys version 2 of the sample API, and lists the monitors that re-importing must change."""
+    """Describes version 2 of the sample API.
+
+    `deploy` switches to version 2. The other fields name the monitors that a new import must
+    change.
+    """
 
     deploy: Callable[[], None]
     added: Sequence[str]
@@ -38,7 +42,7 @@ class ApiUnderTest:
     release: SecondRelease
     # The monitors that `hyperverge import --try` must pause, because their trial check fails.
     expected_paused: Sequence[str] = ()
-    # Paths that the import report must list as skipped, and that no check may request.
+    # The importer must report these paths as skipped. No check may request them.
     skipped_paths: Sequence[str] = ()
     interval: str = "5s"
 

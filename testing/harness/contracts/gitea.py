@@ -20,7 +20,8 @@ from .proxy import Proxy, Response, edit_json, override_json_fields
 OPENAPI_DOCUMENT_PATH = "/swagger.v1.json"
 IMPORTED_OPERATION_TAGS = ("miscellaneous", "settings", "user", "issue")
 PARAMETER_VALUES = ("username=ada", "owner=ada", "repo=notes", "index=1", "id=1")
-# Operations that fail because they need data that doesn't exist here, or password authentication.
+# These operations are expected to fail. They need either a password login, or data that the test
+# doesn't create.
 FAILING_OPERATIONS = (
     "get-node-info",
     "get-signing-key",
@@ -34,7 +35,7 @@ FAILING_OPERATIONS = (
     "user-current-check-starring",
     "user-get-tokens",
 )
-# Operations whose responses violate Gitea's own schema, mostly with an unexpected null.
+# The responses of these operations don't match Gitea's own schema. Most contain an unexpected null.
 NONCONFORMING_OPERATIONS = (
     "issue-search-issues",
     "issue-list-issues",
@@ -175,6 +176,6 @@ def start_gitea(env: Environment, proxy: Proxy) -> ApiUnderTest:
             changed="gitea-get-version",
         ),
         expected_paused=[f"gitea-{name}" for name in FAILING_OPERATIONS + NONCONFORMING_OPERATIONS],
-        # Check less often, because Gitea runs an expensive token hash for each request.
+        # Use a longer interval, because Gitea hashes the API token on every request, which is slow.
         interval="10s",
     )

@@ -1,4 +1,4 @@
-"""Tests GraphQL monitors against a real server that uses the Strawberry library."""
+"""Tests for GraphQL monitors. The target is a real server built with the Strawberry library."""
 
 import json
 from collections.abc import Iterator

@@ -1,4 +1,7 @@
-"""Tests that imported monitors pass and fail on the same requests as newman (Postman's CLI)."""
+"""Compares imported monitors with newman, Postman's command-line runner.
+
+A monitor must fail exactly when its request fails in newman.
+"""
 
 import json
 import subprocess
@@ -10,7 +13,7 @@ from .target import SIMULATED_FAULTS, CollectionServer
 
 
 def run_newman(env: Environment) -> dict[str, str]:
-    """Runs newman, and returns the first error of each failing request, by monitor key."""
+    """Runs newman. Returns a map from each failing monitor's key to its first error."""
     report = env.installation.directory / "newman.json"
     command = [
         f"{env.tools}/newman/node_modules/.bin/newman",
@@ -67,7 +70,8 @@ def find_problems(env: Environment) -> Iterator[str]:
         target.fault = fault
         state = target.fault or "healthy"
         newman_failures = run_newman(env)
-        # Chained requests share a key, so sort failures last to make them overwrite successes.
+        # Several results can share a key, because chained requests do. The dict below keeps the
+        # last result for each key. Sort failures last, so that a success can't hide a failure.
         results = sorted(
             env.cli.test("--file", "monitors").items(),
             key=lambda item: item[1].verdict != "up",

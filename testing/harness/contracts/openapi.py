@@ -1,4 +1,8 @@
-"""Tests importing an OpenAPI document, detecting broken responses, and importing an update."""
+"""Tests for OpenAPI imports.
+
+The test imports an API, and checks that the monitors detect broken responses. It then imports a new
+version of the API.
+"""
 
 import re
 from collections.abc import Callable, Iterator
@@ -13,7 +17,7 @@ from .frameworks import ApiUnderTest
 from .proxy import Proxy, override_json_fields, set_html_content_type
 
 MONITOR_DEFAULTS_TEMPLATE = "kind: Defaults\nmonitor:\n  interval: {}\n"
-# The number of checks per monitor that must run without opening an incident.
+# Each monitor must run this many checks without opening an incident.
 CHECKS_PER_MONITOR = 5
 MANUALLY_ADDED_YAML = "# The team needs this.\nnotify: [hook]\n"
 
@@ -73,7 +77,7 @@ class OpenApiScenario:
         return report
 
     def check_all_up(self) -> Iterator[str]:
-        """Waits for several checks of each enabled monitor, and reports those that aren't up."""
+        """Waits until the enabled monitors have run several checks. Reports any that aren't up."""
         required_result_count = self.api.metric(STORED_RESULTS_METRIC) + CHECKS_PER_MONITOR * len(
             self.verdicts()
         )
@@ -137,7 +141,7 @@ class OpenApiScenario:
 
         release.deploy()
         self.wait_for_verdict(release.changed, "degraded", "down")
-        # No options are needed, because the first import saved them in the directory.
+        # This import needs no options, because the first import saved its options in the directory.
         report = self.import_and_apply()
         print(
             *(

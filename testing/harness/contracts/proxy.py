@@ -72,12 +72,12 @@ def serve_in_background(address: str, handler: type[QuietHandler], cleanup: Exit
 
 
 class Proxy:
-    """Forwards GET requests to `upstream`, which can be switched without downtime."""
+    """Forwards GET requests to `upstream`. Tests can change `upstream` while the proxy runs."""
 
     def __init__(self, address: str, cleanup: ExitStack) -> None:
         self.address = address
         self.upstream = ""
-        # Keyed by request path.
+        # Maps a request path to the function that rewrites its response.
         self.rewrites: dict[str, ResponseRewrite] = {}
         self.requested_paths: set[str] = set()
         proxy = self
@@ -89,7 +89,8 @@ class Proxy:
                     for name, value in self.headers.items()
                     if name.lower() != "accept-encoding"
                 }
-                # Ignore connection errors, because teardown stops the upstream before the agent.
+                # Ignore connection errors. At the end of a test, the upstream server stops while
+                # the agent is still sending requests.
                 with suppress(ConnectionError):
                     self.send(proxy.respond(self.path, headers))
 

@@ -1,4 +1,4 @@
-"""Tests importing public Postman collections. No checks run, so their URLs are never requested."""
+"""Tests for importing public Postman collections. The URLs in them are never requested."""
 
 import json
 import re
@@ -14,7 +14,8 @@ NOT_IMPORTED_PATTERN = re.compile(
     r"^not imported: (?:.* / )?(Item\d+): (?!.*This also applies to)(.+)$", re.MULTILINE
 )
 SUGGESTED_VALUE_PATTERN = re.compile(r"--value '?([^=\n]+)=VALUE")
-# The first import must report every missing variable, so that a second import can supply them all.
+# Two attempts must be enough. The first attempt reports all missing variables, and the second
+# attempt supplies them.
 MAX_IMPORT_ATTEMPTS = 2
 
 
@@ -25,7 +26,7 @@ def walk_collection_items(node: Any) -> Iterator[Any]:
 
 
 def import_and_validate(cli: Cli, file: Path, options: list[str]) -> tuple[str, str]:
-    """Imports and validates a collection, and returns the monitor YAML and the import report."""
+    """Imports a collection and validates the result. Returns (monitor YAML, import report)."""
     result = cli.run("import", "postman", file, "--full-report", *options, codes=(0, 1))
     if result.returncode == 0:
         cli.variables = dict.fromkeys(

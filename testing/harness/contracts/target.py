@@ -1,4 +1,7 @@
-"""Serves the API that the test Postman collection calls, with one of `SIMULATED_FAULTS` or none."""
+"""Serves the API that the test's Postman collection calls.
+
+Tests can make the API misbehave by choosing a fault from `SIMULATED_FAULTS`.
+"""
 
 import base64
 import email
@@ -145,7 +148,7 @@ class CollectionServer:
         body = None if self.fault == "lost writes" else body
         match method, path.split("/")[1:]:
             case _, ["echo", *rest]:
-                # A GraphQL response must contain `data`.
+                # GraphQL requests also use this route, and a GraphQL response must contain `data`.
                 return 200, {"method": method, "rest": rest, "query": query, "data": {"body": body}}
             case "POST", ["token"]:
                 return 200, {"access_token": TOKEN, "token_type": "Bearer", "expires_in": 3600}

@@ -1,1 +1,1 @@
-"""Contains end-to-end tests that each run one feature against a real installation and services."""
+"""End-to-end tests. Each one exercises a single feature with a real installation."""

@@ -14,12 +14,13 @@ from .discovery_runner import DiscoveryRunner, run_with_installation
 
 CHART_DIR = Path(__file__).resolve().parents[3] / "deploy/helm/hyperverge"
 MAX_DISCOVERY_SECONDS = 30.0
-# The default polling interval of `discover`. The test creates Ingresses at different offsets within
-# this interval.
+# By default, `discover` polls Kubernetes this often. The test creates each Ingress at a different
+# point in the polling cycle.
 DISCOVERY_INTERVAL_SECONDS = 10.0
 TIMED_INGRESS_COUNT = 10
 API_SERVER_RESTART_COUNT = 3
-# Enough Ingresses that discovery has to paginate, and to send several control plane requests.
+# With this many Ingresses, discovery must read several pages from Kubernetes. It must also split
+# its changes across several requests to the control plane.
 BULK_INGRESS_COUNT = 1_000
 API_VERSIONS = {
     "Ingress": "networking.k8s.io/v1",
@@ -28,7 +29,8 @@ API_VERSIONS = {
 }
 # Sets a fixed IP address, so that checks skip DNS and never leave this machine.
 MONITOR_TEMPLATE = "network: { addresses: [127.0.0.1] }\n"
-# This CustomResourceDefinition is a minimal stand-in, because the official one isn't packaged.
+# A minimal definition of the HTTPRoute resource. The official definition isn't available as a
+# package.
 HTTP_ROUTE_CRD = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -68,9 +70,9 @@ MANAGED_CLUSTER_HELM_VALUES = {
 
 
 def check_chart_is_accepted(cluster: Cluster) -> None:
-    """Installs the chart with the values for secret managers, EKS and OpenShift.
+    """Checks that Kubernetes accepts the chart with values for secret managers, EKS and OpenShift.
 
-    Also creates the pod itself, because Kubernetes validates pods more strictly than StatefulSets.
+    Kubernetes validates a pod more strictly than a StatefulSet, so this test also creates the pod.
     """
     cluster.kubectl("create", "namespace", "hosted")
     values = json.dumps({"controlPlane": MANAGED_CLUSTER_HELM_VALUES, "fixedIds": False})
@@ -110,7 +112,10 @@ class DiscoveryScenarios:
         self.template.write_text(MONITOR_TEMPLATE)
 
     def install_chart(self, release: str, *namespaces: str) -> list[str]:
-        """Installs the discovery resources, and returns the matching `discover` arguments."""
+        """Installs the chart's discovery resources.
+
+        Returns the arguments for `hyperverge discover`.
+        """
         values = {
             "discovery": {
                 "enabled": True,

@@ -23,8 +23,8 @@ from harness.timeline.limits import WARN_LATENCY
 from harness.timeline.log import Fault, MonitorLog
 from harness.timeline.target import target_handler
 
-# The delay of each escalation step after the first alert. The test acknowledges the incident before
-# the last step, which must then not be sent.
+# Each escalation step is due this long after the first alert. The test acknowledges the incident
+# before the last step, so the last step must never be sent.
 ESCALATION_DELAYS_SECONDS = (3.0, 25.0, 30.0, 40.0)
 # How late an escalation notification may arrive on a busy machine.
 ESCALATION_TOLERANCE_SECONDS = 6.0
@@ -38,7 +38,8 @@ class MonitoredService:
     ) -> None:
         self.log = MonitorLog()
         url = f"http://{installation.servers.listen(host, target_handler(self.log))}/"
-        # Disable flap detection, which would keep the alert open.
+        # Disable flap detection. The test changes state quickly, and a flapping monitor's alert
+        # would stay open.
         timing_fields = {"interval": "2s", "timeout": "2s", "policy": {"flap": {"changes": 0}}}
         installation.api.create(
             "monitors", {"name": name, "target": url, **timing_fields, **extra_fields}

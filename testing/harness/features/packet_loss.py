@@ -56,7 +56,7 @@ def build_ntp_response(query: bytes) -> bytes:
 
 
 def start_server(host: str) -> Event:
-    """Serves DNS and NTP. After the returned event is set, queries are silently ignored."""
+    """Starts a DNS and NTP server. Set the returned event to make the server stop responding."""
     stop_responding = Event()
 
     def serve(server: socket.socket, respond: Callable[[bytes], bytes]) -> None:

@@ -25,7 +25,8 @@ from .vault_and_moto import Moto, Vault
 
 SECRET_REFRESH_SECONDS = 2
 MAX_ROTATION_SECONDS = 10
-# A duplicate notification would arrive after five secret refreshes plus the alert grouping delay.
+# Wait this long for a duplicate notification. A duplicate would arrive after five secret refreshes
+# plus the alert grouping delay.
 DUPLICATE_WAIT_SECONDS = 10 * SECRET_REFRESH_SECONDS
 CONTROL_PLANE_SETTINGS = {
     "secrets.allow": ["vault:secret/data/monitoring/", "aws:monitoring/"],
@@ -66,7 +67,7 @@ def rotate_through_api(installation: Installation, name: str) -> None:
 def measure_notification_delay(
     installation: Installation, trigger: Callable[[], None], expected: str
 ) -> float:
-    """Calls `trigger`, and returns the seconds until its single notification arrives."""
+    """Calls `trigger`, which must cause exactly one notification. Returns its delay in seconds."""
     start = time.time()
     count_before = len(installation.notifications)
     trigger()

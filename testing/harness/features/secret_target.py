@@ -1,4 +1,4 @@
-"""Runs a test server that requires a secret bearer token, and creates monitors that check it."""
+"""Runs a target server that requires a secret bearer token. Also creates monitors for it."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -12,9 +12,10 @@ from harness.limits import START_TIMEOUT
 
 MONITOR_COUNT = 50
 CHECK_INTERVAL_SECONDS = 2
-# How long the target accepts both the old and the new secret.
+# During a rotation, the target accepts both the old and the new secret for this long.
 ROTATION_OVERLAP_SECONDS = 15
-# Rotation creates a new monitor revision, which can delay the next check by up to an interval.
+# The longest allowed time between two checks of a monitor. Rotating a secret updates the monitor,
+# and an update can delay the next check by up to one interval.
 MAX_CHECK_GAP_SECONDS = 2.25 * CHECK_INTERVAL_SECONDS
 
 
@@ -62,7 +63,10 @@ class SecretProtectedTarget:
         sleep(2 * CHECK_INTERVAL_SECONDS)
 
     def rotate(self, write: Callable[[str], object]) -> float:
-        """Returns the time from the call of `write` until the last monitor sends the new value."""
+        """Rotates the secret by calling `write`.
+
+        Returns the number of seconds until every monitor has sent the new secret.
+        """
         self.accepted_values = {self.old_value, self.new_value}
         start = time.time()
         write(self.new_value)
@@ -78,7 +82,10 @@ class SecretProtectedTarget:
         return max(map(min, times)) - start
 
     def stop_monitors(self) -> str:
-        """Deletes the monitors, and fails if a check failed or is missing. Returns a summary."""
+        """Deletes the monitors and returns a summary.
+
+        Raises an error if any check failed or is missing.
+        """
         end = time.time()
         logs = [list(checks) for checks in self.checks.values()]
         monitors = [f"monitors/{monitor['id']}" for monitor in self.api.items("monitors")]
@@ -100,7 +107,8 @@ class SecretProtectedTarget:
         summary += f"; at most {longest_gap:.1f} s between two checks"
         assert not failure_messages and not rejected_count, (summary, failure_messages[:5])
 
-        # The agent may not have uploaded its latest results yet.
+        # Up to two results per monitor may be missing, because the agent may not have uploaded its
+        # latest results yet.
         assert (
             longest_gap <= MAX_CHECK_GAP_SECONDS
             and len(results) >= request_count - 2 * MONITOR_COUNT

@@ -14,7 +14,7 @@ from harness.limits import REGIONS, SETTLE_TIMEOUT
 from harness.timeline.log import MonitorLog
 from harness.timeline.target import target_handler
 
-# Different intervals make the monitors become `unknown` at different times.
+# The monitors use different intervals, so they become `unknown` at different times.
 CHECK_INTERVALS = ("1s", "2s", "5s", "9s")
 TOKEN_SERVER_DOWN = threading.Event()
 
@@ -87,7 +87,8 @@ def run_scenario(installation: Installation) -> None:
         sep="\n",
     )
     received_alerts = [(alert.service, alert.is_critical) for alert in alert_receivers.alerts]
-    # Alertmanager gets an alert for each monitor, and groups them itself.
+    # Count only the PagerDuty and Opsgenie alerts. Alertmanager does its own grouping, so it
+    # receives one alert per monitor.
     counts = [received_alerts.count((service, True)) for service in ("pagerduty", "opsgenie")]
     assert counts == [1, 1] and set(received_alerts) == {(service, True) for service in SERVICES}, (
         f"the alerts are {received_alerts}"

@@ -1,4 +1,4 @@
-"""Runs Vault, and moto as a mock of AWS Secrets Manager, on loopback with dummy credentials."""
+"""Runs local secret managers with dummy credentials: Vault, and moto (an AWS mock)."""
 
 import json
 import os
@@ -22,7 +22,7 @@ AWS_SECRET_KEY = "made-up-key"
 
 
 class IsolatedServer:
-    """A process with its own home directory and environment, so that it inherits no credentials."""
+    """A server process with its own home directory and environment. It inherits no credentials."""
 
     def __init__(self, command: list[str], home: Path, variables: Mapping[str, str]) -> None:
         home.mkdir()
@@ -63,12 +63,15 @@ class Vault(IsolatedServer):
         }
 
     def write(self, path: str, value: str) -> str:
-        """Stores a value, and returns the `source` reference for it."""
+        """Stores a value in Vault. Returns the string to use as a secret's `source`."""
         self.api.call("POST", f"/v1/secret/data/{path}", {"data": {"value": value}})
         return f"vault:secret/data/{path}#value"
 
     def seal(self) -> None:
-        """Simulates an outage. Stopping a dev server instead would lose its data."""
+        """Simulates a Vault outage by sealing Vault.
+
+        Stopping the dev server would erase its data.
+        """
         self.api.call("POST", "/v1/sys/seal")
 
     def unseal(self) -> None:
@@ -104,7 +107,7 @@ class Moto(IsolatedServer):
         }
 
     def write(self, name: str, value: str) -> str:
-        """Stores a value, and returns the `source` reference for it."""
+        """Stores a value in the AWS mock. Returns the string to use as a secret's `source`."""
         action, field = (
             ("PutSecretValue", "SecretId") if name in self.names else ("CreateSecret", "Name")
         )
@@ -113,7 +116,7 @@ class Moto(IsolatedServer):
         return f"aws:{name}#value"
 
     def call(self, action: str, body: Mapping[str, str]) -> None:
-        # moto reads the region and service from the credential scope, and ignores the signature.
+        # moto ignores the signature, but it reads the AWS region and service name from this header.
         scope = f"{AWS_KEY_ID}/20260101/{AWS_REGION}/secretsmanager/aws4_request"
         headers = {
             "authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0",

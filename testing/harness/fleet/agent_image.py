@@ -1,6 +1,7 @@
 """Tests the agent's container image with Podman.
 
-The file has no `test_` prefix, because only scripts/campaigns/containers builds the image.
+This file has no `test_` prefix, so pytest skips it by default. The tests need the image, and only
+scripts/campaigns/containers builds it.
 """
 
 import os

@@ -11,7 +11,10 @@ from .case import REPO_ROOT, TIMEOUT, FleetCase
 
 
 class Browser:
-    """Starts the script immediately, so that it can sign in while the test sets up its scenario."""
+    """Runs a browser script.
+
+    The script starts at once, and signs in while the test is setting up.
+    """
 
     def __init__(self, case: FleetCase, script: str) -> None:
         environment = os.environ | {
@@ -33,11 +36,14 @@ class Browser:
         self.case.assertEqual(self.process.stdout and self.process.stdout.readline(), "ready\n")
 
     def step(self, expected: Mapping[str, object]) -> None:
-        """Sends the script one expectation, and waits until the script has verified it."""
+        """Sends expected values to the browser script. Waits until it has verified them."""
         print(json.dumps(expected), file=self.process.stdin, flush=True)
         self.wait_until_ready()
 
     def expect(self, expected: Mapping[str, object]) -> None:
-        """Sends the script its final expectation, and asserts that the script succeeds."""
+        """Sends the last expected values to the browser script.
+
+        The script must then exit with 0.
+        """
         print(self.process.communicate(json.dumps(expected), 6 * TIMEOUT)[0], flush=True)
         self.case.assertEqual(self.process.returncode, 0, "the browser script failed")

@@ -30,8 +30,8 @@ def wait_with_time_goal(
 ) -> None:
     """Waits for a condition, and prints how long it took.
 
-    Exceeding `goal_seconds` only fails the test under `make campaign`, because CI runs on a busy
-    machine.
+    `goal_seconds` is only enforced under `make campaign`. CI machines are busy, so other runs use a
+    longer timeout.
     """
     start = time.time()
     wait_for(description, condition, goal_seconds if IS_CAMPAIGN else TIMEOUT)
@@ -39,11 +39,11 @@ def wait_with_time_goal(
 
 
 class FleetCase(unittest.TestCase):
-    """Provides an HTTP target and an installation, which `start_control_plane` starts.
+    """The base class for fleet tests. Call `start_control_plane` to start the installation.
 
-    The target records each request in `checks` as (monitor, region, slot), and returns HTTP 500 for
-    monitors whose names are in `failing`. `notifications` records every webhook payload, including
-    redeliveries.
+    An HTTP target records each request in `checks` as (monitor, region, slot). Add a monitor's name
+    to `failing` to make the target return HTTP 500 to that monitor. `notifications` records every
+    webhook payload, including redeliveries.
     """
 
     host = "127.0.0.1"
@@ -67,7 +67,7 @@ class FleetCase(unittest.TestCase):
         self.target = self.installation.servers.listen(self.host, self.handle_request)
 
     def attach_logs(self) -> None:
-        """Logs the tail of each process's log, which pytest shows if the test fails."""
+        """Copies the end of each process log to the test log. pytest shows it if the test fails."""
         for log in sorted(self.directory.glob("*.log")):
             lines = log.read_text(errors="replace").splitlines()
             tail = [line for line in lines if '"request"' not in line][-LOG_TAIL_LINES:]
@@ -105,7 +105,7 @@ class FleetCase(unittest.TestCase):
         return self.api.items(f"monitors/{monitor}/results")
 
     def wait_for_new_result(self, monitor: str, goal_seconds: float, description: str) -> None:
-        """Waits until the API returns a result for a check that ran after this call."""
+        """Waits until the monitor runs a new check, and the API returns that check's result."""
         earlier_count = len(self.checks)
 
         def has_new_result() -> bool:

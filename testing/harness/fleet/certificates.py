@@ -7,10 +7,11 @@ from pathlib import Path
 def create_certificate(
     directory: Path, name: str, *, alt_name: str = "", issuer: str = "", days: int = 30
 ) -> None:
-    """Writes `<name>.pem` and `<name>.key` to `directory`.
+    """Creates a certificate, and writes `<name>.pem` and `<name>.key` to `directory`.
 
-    `alt_name`, such as `IP:127.0.0.1`, makes it a server certificate instead of a CA certificate.
-    `issuer` is the name of a CA in the same directory. Without it, the certificate is self-signed.
+    By default, the result is a self-signed CA certificate. For a server certificate, pass an
+    `alt_name` such as `IP:127.0.0.1`. To sign with a CA from `directory`, pass its name as
+    `issuer`.
     """
     command = ["openssl", "req", "-x509", "-subj", f"/CN={name}", "-days", str(days)]
     command += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]

@@ -20,7 +20,7 @@ TYPE_A = 1
 
 @dataclass
 class ClientProfile:
-    """Sets the DNS record, certificate and delays (in seconds) that one client receives."""
+    """Describes how the server responds to one client. Delays are in seconds."""
 
     address: str
     certificate: ssl.SSLContext
@@ -36,7 +36,10 @@ class CertificateAuthority:
         create_certificate(directory, "authority", days=365)
 
     def issue(self, name: str, days: int) -> ssl.SSLContext:
-        """Issues a wildcard certificate for `DOMAIN`, and returns a server context that uses it."""
+        """Issues a wildcard certificate for `DOMAIN`.
+
+        Returns a TLS server context with it loaded.
+        """
         create_certificate(
             self.directory, name, alt_name=f"DNS:*.{DOMAIN}", issuer="authority", days=days
         )
@@ -47,7 +50,10 @@ class CertificateAuthority:
 
 
 def dns_override_prefix(directory: Path, name_server: str) -> list[str]:
-    """Returns a prefix that makes a command use `name_server`, in its own mount namespace."""
+    """Returns a wrapper command that makes a process send its DNS queries to `name_server`.
+
+    The wrapper replaces /etc/resolv.conf in a private mount namespace.
+    """
     resolver_file = directory / "resolv.conf"
     resolver_file.write_text(f"nameserver {name_server}\n")
     script = 'mount --bind "$0" /etc/resolv.conf; exec "$@"'
@@ -63,9 +69,10 @@ def run_in_background(work: Callable[[], None]) -> None:
 
 
 class EdgeServer:
-    """Serves DNS and HTTPS according to `clients`, which is keyed by source IP address.
+    """A DNS and HTTPS server that responds differently to each client.
 
-    Use the default DNS port only inside a network namespace.
+    `clients` maps a client's IP address to its profile. Use the default DNS port only inside a
+    network namespace.
     """
 
     def __init__(self, stack: ExitStack, host: str, dns_port: int = DNS_PORT) -> None:
@@ -111,7 +118,7 @@ class EdgeServer:
 
 
 def build_dns_response(query: bytes, address: str) -> bytes:
-    """Responds to an A query with `address`, and to other queries with no records (RFC 1035)."""
+    """Builds a DNS response (RFC 1035). An A query gets `address`. Other queries get no records."""
     name_end = query.index(b"\0", DNS_HEADER_BYTES) + 1
     is_a_query = int.from_bytes(query[name_end : name_end + 2]) == TYPE_A
     header = query[:2] + struct.pack("!5H", 0x8580, 1, int(is_a_query), 0, 0)

@@ -1,6 +1,7 @@
-"""The base class for tests of fallback alerts, which agents send when the control plane is down.
+"""The base class for fallback alert tests.
 
-It provides a signed webhook receiver, and mocks of Slack, ntfy and PagerDuty.
+An agent sends a fallback alert when it can't reach the control plane. The base class receives these
+alerts with a signed webhook, and with mocks of Slack, ntfy and PagerDuty.
 """
 
 import json
@@ -22,7 +23,7 @@ CHANNEL_KINDS = ("webhook", "slack", "ntfy", "pagerduty")
 CHANNEL_SECRET = "planted7f3a9c1e"
 # An agent sends a fallback alert after the control plane has been unreachable for this long.
 FALLBACK_DELAY_SECONDS = 30
-# The alert must then arrive within this time.
+# Once a fallback alert is due, it must arrive within this time.
 DELIVERY_MARGIN_SECONDS = 30
 ALERT_TEXT = "[FALLBACK] remote has been unable to reach HyperVerge since"
 RECOVERY_TEXT = "[FALLBACK] remote can reach HyperVerge again"
@@ -36,7 +37,10 @@ class Request:
 
 
 class FallbackCase(ShellCase):
-    """Records the requests to each channel in `received`, keyed by channel kind."""
+    """The base class for fallback alert tests.
+
+    `received` holds the requests for each channel kind.
+    """
 
     def add_channels(self) -> None:
         self.received: dict[str, list[Request]] = defaultdict(list)

@@ -1,4 +1,4 @@
-"""Generates random resources for `hyperverge apply`, using the syntax variants that it accepts."""
+"""Generates random resources for `hyperverge apply`. The resources vary in syntax too."""
 
 TRICKY_STRINGS = [
     "plain",
@@ -84,7 +84,7 @@ def random_channel(rng, name):
 
 
 def random_resources(rng, prefix, monitors):
-    """Returns resources of every kind, with `${` escaped so that no variable is expanded."""
+    """Returns random resources of every kind. `${` is escaped, so the CLI expands no variables."""
     names = [f"{prefix}-{number}" for number in range(monitors)]
     component = {"name": "Part"} | pick_random_fields(rng, monitors=names[0], state="UP")
     page = {"kind": "status-page", "name": prefix, "title": "${Shop}"}

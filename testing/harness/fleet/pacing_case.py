@@ -1,4 +1,4 @@
-"""The base class for request rate tests, whose monitors check a rate-limited nginx."""
+"""The base class for request rate tests. The monitors check an nginx that has a rate limit."""
 
 import time
 from dataclasses import dataclass
@@ -30,7 +30,10 @@ class PacingCase(ShellCase):
         self.api.create("secrets", secret)
 
     def start_nginx(self, burst: int) -> None:
-        """Allows 10 requests per second, and returns HTTP 503 while the file `broken` exists."""
+        """Starts nginx with a limit of 10 requests per second.
+
+        To make nginx return HTTP 503, create a file called `broken` in the test directory.
+        """
         temp_path_kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
         temp_paths = "".join(f"{kind}_temp_path {self.directory};" for kind in temp_path_kinds)
         config = self.directory / "nginx.conf"
@@ -88,7 +91,10 @@ class PacingCase(ShellCase):
         return [request for request in requests if request.at >= since]
 
     def wait_for_checks(self, since: float | None = None) -> None:
-        """Waits until every region has checked every monitor after `since`, which defaults to now."""
+        """Waits until every region has checked every monitor.
+
+        Only checks after the time `since` count. The default is the current time.
+        """
         start = time.time() if since is None else since
 
         def all_regions_have_checked() -> bool:

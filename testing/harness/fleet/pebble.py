@@ -54,7 +54,7 @@ class Pebble:
     def start(
         self, lifetime: int = 90 * SECONDS_PER_DAY, tls_port: int = 443, http_port: int = 80
     ) -> None:
-        """Starts Pebble, which connects to `tls_port` and `http_port` to validate challenges."""
+        """Starts Pebble. To validate a domain, Pebble connects to `tls_port` or `http_port`."""
         config = {
             "listenAddress": ACME_ADDRESS,
             "managementListenAddress": MANAGEMENT_ADDRESS,

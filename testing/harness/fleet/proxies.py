@@ -26,7 +26,10 @@ def start_tinyproxy(installation, host, prefix=()):
 
 
 def start_apache(installation: Installation) -> str:
-    """Starts Apache with the default `ProxyPass`, which replaces `Host`. Returns its address."""
+    """Starts Apache as a reverse proxy, and returns its address.
+
+    Apache runs with its default proxy settings, so it replaces the `Host` header.
+    """
     address = free_address("127.0.0.1")
     modules = "".join(
         f"LoadModule {name}_module /usr/lib/apache2/modules/mod_{name}.so\n"
@@ -60,7 +63,10 @@ def spawn_nginx(installation, name, servers, prefix=()):
 
 
 def start_nginx(installation, address, upstream):
-    """Terminates TLS with a self-signed certificate, following docs/operations/configure.md."""
+    """Starts nginx as a TLS proxy, as docs/operations/configure.md describes.
+
+    The certificate is self-signed.
+    """
     create_certificate(installation.directory, "nginx")
     key = installation.directory / "nginx.key"
     certificate = installation.directory / "nginx.pem"
@@ -81,7 +87,7 @@ def start_nginx(installation, address, upstream):
 
 
 class Relay:
-    """Forwards TCP connections while `is_open` is set, and closes them otherwise."""
+    """A TCP proxy that tests can disconnect. It closes connections unless `is_open` is set."""
 
     def __init__(self, upstream):
         self.upstream = upstream

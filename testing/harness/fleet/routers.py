@@ -57,7 +57,11 @@ class Namespace:
 
 
 class Router(Namespace):
-    """A router. `address` and `address_v6` are on the agent's side, so traceroutes show them."""
+    """A simulated router.
+
+    `address` and `address_v6` belong to the interface that faces the agent. These are the addresses
+    that appear in the agent's traceroutes.
+    """
 
     def __init__(self, stack: ExitStack, address: str, address_v6: str) -> None:
         super().__init__(stack)
@@ -75,18 +79,21 @@ class Router(Namespace):
             ip(f"rule {rule}", prefix=self.prefix, family=family)
 
     def drop(self, port: int) -> None:
-        """Drops TCP packets to `port` before checking the TTL, so traceroutes miss this router."""
+        """Makes this router silently drop TCP packets for `port`.
+
+        The router also drops traceroute probes without replying, so it disappears from traceroutes.
+        """
         self.apply_rule(f"add priority {port % 30_000 + 1} ipproto tcp dport {port} blackhole")
 
     def reject(self, port: int) -> None:
-        """Rejects TCP packets to `port` with ICMP "administratively prohibited"."""
+        """Makes this router reject TCP packets for `port`, with an ICMP "prohibited" error."""
         self.apply_rule(f"add priority {port % 30_000 + 1} ipproto tcp dport {port} prohibit")
 
     def restore(self, port: int) -> None:
         self.apply_rule(f"delete priority {port % 30_000 + 1}")
 
     def disable_icmp(self) -> None:
-        """Stops sending ICMPv4 messages, but keeps forwarding packets."""
+        """Makes this router stop sending ICMPv4 messages. The router still forwards packets."""
         ip("rule add iif lo ipproto icmp blackhole", prefix=self.prefix)
 
 

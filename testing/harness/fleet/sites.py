@@ -1,6 +1,7 @@
-"""Simulates websites that are slower for one client. Each has its own host name and IP address.
+"""Simulates websites that are slower for one client than for others.
 
-The servers use the standard ports, so run them only inside a network namespace.
+Each site has its own host name and IP address. The servers use the standard ports, so run them only
+inside a network namespace.
 """
 
 import socket
@@ -19,7 +20,7 @@ RESPONSE_BODY = b"x" * 4_000
 
 @dataclass(frozen=True)
 class ClientConditions:
-    """Sets the delays (in seconds) and the number of redirects that a site gives one client."""
+    """Describes how a site responds to one client. Delays are in seconds."""
 
     round_trip: float = 0.01
     dns: float = 0
@@ -34,7 +35,8 @@ class Site:
     name: str
     scheme: str
     address: str
-    # The address in DNS, which differs from `address` if the site is behind a proxy.
+    # DNS returns this address for the site. If the site is behind a proxy, this is the proxy's
+    # address.
     public_address: str
     # Keyed by the client's IP address. Other clients get the default conditions.
     conditions: dict[str, ClientConditions]
@@ -44,7 +46,7 @@ class Site:
 
 
 class SiteServer:
-    """Serves the sites, and their DNS records on `HOST`."""
+    """Runs a web server for each site, and a DNS server on `HOST`."""
 
     def __init__(self, stack: ExitStack, sites: list[Site], certificate: ssl.SSLContext) -> None:
         self.sites_by_name = {site.name: site for site in sites}
@@ -72,7 +74,7 @@ class SiteServer:
     def resolve(self, query: bytes, source: tuple[str, int]) -> None:
         first_label = query[DNS_HEADER_BYTES + 1 :][: query[DNS_HEADER_BYTES]]
         site = self.sites_by_name.get(first_label.decode().lower())
-        # Agents also query the root zone.
+        # `site` can be `None`, because agents also send queries for the DNS root zone.
         address = site.public_address if site else HOST
         time.sleep(site.conditions_for(source[0]).dns if site else 0)
         self.resolver.sendto(build_dns_response(query, address), source)
@@ -94,7 +96,10 @@ class SiteServer:
 
 
 def send_response(connection: socket.socket, request: bytes, conditions: ClientConditions) -> None:
-    """Sends a delayed redirect or page. The request path counts the redirects followed so far."""
+    """Sends a redirect or the final page, after the configured delay.
+
+    The request path holds the number of redirects so far. For example, `/2` means two redirects.
+    """
     redirect_count = int(request.split()[1].removeprefix(b"/") or 0)
     is_redirect = redirect_count < conditions.redirects
     status = f"302 Found\r\nLocation: /{redirect_count + 1}" if is_redirect else "200 OK"

@@ -1,4 +1,4 @@
-"""Tests the agent list, draining several agents, canary comparisons and agent readiness."""
+"""Tests for managing many agents: listing, draining, canary comparisons and readiness."""
 
 import json
 import sqlite3
@@ -19,12 +19,15 @@ CANARY_CHECK_COMMAND = "hyperverge agents versions --fail-if-worse"
 
 class AgentFleet(ShellCase):
     async def handle_request(self, headers: Mapping[str, str], body: bytes) -> int:
-        """Fails monitors only in the region `canary`."""
+        """Returns errors only to the `canary` region. Other regions always get HTTP 200."""
         status = await super().handle_request(headers, body)
         return status if "/canary/" in headers["x-hyperverge-check"] else 200
 
     def override_agent_column(self, agent: Agent, column: str, value: str) -> None:
-        """Overwrites a column of the agent's database row. Reconnecting restores the real value."""
+        """Overwrites one column of the agent's database row.
+
+        The real value returns when the agent reconnects.
+        """
         path = self.directory / "control-plane.db"
         with closing(sqlite3.connect(path, timeout=TIMEOUT)) as database, database:
             database.execute(f"UPDATE agents SET {column} = ? WHERE id = ?", (value, agent.id))
@@ -79,7 +82,8 @@ class AgentFleet(ShellCase):
         self.assertRegex(self.shell("hyperverge agents list").stdout, "probe-1 +us +offline")
         self.assertEqual(len(self.list_agent_hosts("--status enrolled")), 3)
 
-        # The gauges are refreshed at startup, which saves waiting for the next refresh.
+        # Restart the control plane, because it refreshes its metrics at startup. This is faster
+        # than waiting for the next periodic refresh.
         agents["probe-10"].stop(kill=True)
         self.control_plane.stop(kill=True)
         self.control_plane.start_and_wait()
@@ -123,7 +127,8 @@ class AgentFleet(ShellCase):
         self.assertEqual(report["items"][0]["fails_alone"]["monitors"], ["shop"])
         self.shell("hyperverge agents versions")
 
-        # Once a check has passed on the new version, the next failure counts as a regression, even
+        # `blocked` was already failing before the upgrade, so it isn't a regression yet. Let one
+        # check pass on the new version. The next failure must then count as a regression, even
         # though the region never recovered.
         self.failing.discard("blocked")
         wait_for(

@@ -1,4 +1,4 @@
-"""Tests how agents report problems and recover from them."""
+"""Tests for how agents report problems and recover from them."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""Tests importing monitors from API descriptions: trial runs, repeated imports and safeguards."""
+"""Tests for importing monitors from API descriptions: trial runs, re-imports and safeguards."""
 
 import json
 from collections.abc import Mapping, Sequence

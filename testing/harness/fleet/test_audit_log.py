@@ -1,4 +1,4 @@
-"""Tests the contents of audit entries, and the errors that use them to explain a rename."""
+"""Tests for the audit log. They also cover error messages that use the log to explain a rename."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""Tests scheduled backups. Each test mounts a small disk, so it runs in its own namespaces."""
+"""Tests for scheduled backups. Each test mounts a small disk, so it runs in its own namespaces."""
 
 import os
 import shutil
@@ -68,8 +68,8 @@ class Backups(FleetCase):
             return len(current_backups) == 2 and earlier_backups.isdisjoint(current_backups)
 
         wait_for("two newer backups", write_and_check_backups_replaced)
-        # Check that SQLite still holds its locks. They are lost if the backup opens the database as
-        # a plain file.
+        # The restore must fail, because the control plane still holds SQLite's file locks. A faulty
+        # backup could release those locks by opening the database as a plain file.
         output = self.control_plane.run("restore", "--replace", self.take_manual_backup(), code=1)
         self.assertIn("is using the database", output)
 
@@ -160,8 +160,8 @@ class Backups(FleetCase):
 
         backup_before_retirement = self.list_backups()[-1].read_bytes()
         self.control_plane.run("keys", "retire", "link")
-        # Reloading makes the control plane check immediately whether a backup is due. It doesn't
-        # force a backup.
+        # After a reload, the control plane immediately checks whether a backup is due. The reload
+        # itself doesn't force a backup.
         self.reload_config()
         wait_for("a backup without the old key", is_backed_up)
         self.assertTrue(
@@ -178,7 +178,8 @@ class Backups(FleetCase):
         library = self.directory / "network_share.so"
         source = Path(__file__).with_name("network_share.c")
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
-        # A tmpfs without a size limit reports no free space, as some shares do.
+        # Some network shares always report zero free space. A tmpfs without a size limit does the
+        # same.
         share = self.directory / "share"
         share.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=0", "none", share], check=True)

@@ -1,4 +1,4 @@
-"""Tests that small requests that expand into huge data can't exhaust a 1 GiB memory limit."""
+"""Tests for small inputs that expand into huge data. Memory use must stay below 1 GiB."""
 
 import base64
 import json

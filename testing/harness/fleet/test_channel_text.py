@@ -1,4 +1,4 @@
-"""Tests the headers and escaped text that channels send, and the advice after an SMTP rejection."""
+"""Tests for the headers and text escaping in notifications, and for SMTP error advice."""
 
 import asyncio
 

@@ -1,6 +1,7 @@
-"""Tests the CLI's HTTP proxy support against tinyproxy, in an empty network namespace.
+"""Tests for the CLI's HTTP proxy support. They use tinyproxy in an empty network namespace.
 
-Each process has its own hosts file, which determines whether it can reach the control plane.
+Each process gets its own /etc/hosts file. A test uses that file to control whether the process can
+reach the control plane directly.
 """
 
 import os
@@ -39,7 +40,10 @@ class CliProxy(FleetCase):
         )
 
     def hosts_override_prefix(self, address: str | None) -> list[str]:
-        """Returns a command prefix that resolves the domain to `address`, or not at all."""
+        """Returns a wrapper command that makes a process resolve `DOMAIN` to `address`.
+
+        If `address` is `None`, the process can't resolve `DOMAIN`.
+        """
         hosts = self.directory / f"hosts-{address}"
         hosts.write_text(f"{address} {DOMAIN}\n" if address else "")
         script = 'mount --bind "$0" /etc/hosts; exec "$@"'

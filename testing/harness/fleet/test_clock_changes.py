@@ -1,4 +1,4 @@
-"""Tests the times that a monitor shows after the control plane's clock is set back."""
+"""Tests that monitors show correct times after the control plane's clock moves backwards."""
 
 import time
 from pathlib import Path
@@ -36,5 +36,5 @@ class ClockChanges(FleetCase):
 
         failed_at = time.time()
         self.failing.add("shop")
-        # A check that has already started can be the first to fail.
+        # The outage may start slightly before `failed_at`, because a check may already be running.
         self.wait_for_current_verdict("down", failed_at - 1)

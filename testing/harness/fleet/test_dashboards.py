@@ -1,4 +1,4 @@
-"""Tests the queries in deploy/grafana against a Prometheus that scrapes a real installation."""
+"""Runs the Grafana dashboard queries against Prometheus, which scrapes a real installation."""
 
 import json
 import math
@@ -28,7 +28,10 @@ def panel_queries(panel):
 
 
 def dashboard_queries(overrides):
-    """Yields every panel and variable query. Variables not in `overrides` use their defaults."""
+    """Yields every query in the dashboards, including the queries that define variables.
+
+    `overrides` sets the values of dashboard variables. Other variables keep their defaults.
+    """
     for dashboard in DASHBOARDS:
         variables = [
             variable for variable in dashboard["templating"]["list"] if variable["type"] == "query"
@@ -74,7 +77,11 @@ class Dashboards(FleetCase):
         )
 
     def run_query(self, query):
-        """Returns the options for a variable query, or else the labels of each finite series."""
+        """Runs a dashboard query in Prometheus.
+
+        A query that defines a variable returns the variable's options. Any other query returns the
+        labels of each series, skipping series whose value is NaN or infinite.
+        """
         if variable := re.fullmatch(r"label_(?:names|values)\((.+?)(?:, (\w+))?\)", query):
             path = f"label/{variable[2]}/values" if variable[2] else "labels"
             return self.prometheus.call("GET", f"{path}?{urlencode({'match[]': variable[1]})}")[
@@ -113,13 +120,14 @@ class Dashboards(FleetCase):
             )
             self.api.create("objectives", {"name": name, "labels": {"team": name}, "target": 99.9})
         wait_for("Prometheus", lambda: self.prometheus.responds_ok("/-/ready"))
-        # Prometheus needs a sample from before the notification to calculate a rate.
+        # Wait for one scrape before causing a notification. Prometheus needs an earlier sample to
+        # calculate the notification rate.
         wait_for("the first scrape", lambda: self.run_query("hyperverge_build_info"))
 
         self.failing.add("failing")
 
         for query in [*dashboard_queries({}), *dashboard_queries(TEAM_FILTER)]:
-            # Remove the default value, which would hide a missing series.
+            # Remove the query's fallback to 0. The fallback would hide a missing series.
             bare_query = query.removesuffix(" or vector(0)")
             wait_for(
                 f"an answer to {bare_query}",

@@ -1,4 +1,4 @@
-"""Tests managed PostgreSQL setups: TLS, PgBouncer and password rotation."""
+"""Tests for managed PostgreSQL setups: TLS, PgBouncer and password rotation."""
 
 import os
 import shutil
@@ -26,7 +26,10 @@ host all hv all md5
 
 class Databases(FleetCase):
     def start_server(self, command, log):
-        """Starts a server as an unprivileged user, because PostgreSQL and PgBouncer reject root."""
+        """Starts a server as an unprivileged user.
+
+        PostgreSQL and PgBouncer refuse to run as root.
+        """
         if os.getuid() == 0:
             command = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", *command]
         return self.installation.spawn(command, log)
@@ -96,8 +99,9 @@ class Databases(FleetCase):
         for user, host, mode, root in product(
             ("tls", "plain"), ("127.0.0.1", "localhost"), SSL_MODES, ("", "ours", "stranger")
         ):
-            # These modes don't guarantee verification. psql tries it anyway and falls back to
-            # plaintext, so the results aren't comparable.
+            # Skip the wrong CA in modes that don't require certificate verification. psql verifies
+            # the certificate anyway and then falls back to plaintext, so its result isn't
+            # comparable.
             if root == "stranger" and mode in ("allow", "prefer"):
                 continue
             url = f"postgres://{user}@{host}:{self.port}/hv?sslmode={mode}"
@@ -108,8 +112,8 @@ class Databases(FleetCase):
                 self.assertEqual(result.returncode == 0, self.psql_connects(url), result.stderr)
 
     def test_password_rotates_without_a_restart_or_a_lost_result(self):
-        # Use MD5, because SCRAM is slow in a debug build and the pool opens many connections at
-        # once.
+        # Use MD5 authentication instead of SCRAM. SCRAM is slow in a debug build, and the
+        # connection pool opens many connections at once.
         query(self.admin_dsn, "SET password_encryption = md5; ALTER USER hv PASSWORD 'first'")
         file = self.directory / "password"
         file.write_text("first\n")

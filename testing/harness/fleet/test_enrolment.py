@@ -1,4 +1,4 @@
-"""Tests agents that enrol automatically with a token from their configuration."""
+"""Tests for automatic enrolment, in which an agent reads a token from its configuration."""
 
 import os
 import shutil
@@ -13,7 +13,7 @@ from harness.programs import Agent
 from .case import FleetCase
 
 TOKEN_VARIABLE = "HYPERVERGE_ENROLLMENT__TOKEN"
-# Without capabilities, root is subject to file permissions like any other user.
+# This wrapper drops all Linux capabilities, so that file permissions also apply to root.
 DROP_CAPABILITIES_PREFIX = ("setpriv", "--bounding-set=-all", "--inh-caps=-all")
 OTHER_UID = 65532
 
@@ -38,7 +38,8 @@ class Enrolment(FleetCase):
     def test_agent_waits_for_the_control_plane_and_enrols_only_once(self) -> None:
         monitor_id = self.create_monitor("shop")
         agent = self.new_agent()
-        # Unlike QUIC, a refused TCP connection fails immediately.
+        # Use WebSocket, so that the agent retries sooner. A refused TCP connection fails
+        # immediately, whereas a QUIC connection waits for a timeout.
         agent.configure({"link.transport": "websocket"})
         health = Api(str(agent.settings["server.listen"]))
         with self.installation.control_plane_stopped(kill=False):
@@ -114,7 +115,8 @@ class Enrolment(FleetCase):
         shared = [path for path in agent.state_dir.iterdir() if path.stat().st_mode & 0o077]
         self.assertEqual(shared, [])
 
-        # Kubernetes does this each time it mounts a volume with `fsGroup`.
+        # Make the files group-writable. Kubernetes does this whenever it mounts a volume with
+        # `fsGroup`.
         subprocess.run(["chmod", "-R", "g+rwX", agent.state_dir], check=True)
         self.start_and_connect(agent)
         self.assertEqual(stat.S_IMODE((agent.state_dir / "agent.key").stat().st_mode), 0o600)

@@ -1,4 +1,4 @@
-"""Tests fallback alerts on PostgreSQL. RELEASED_BIN must point to a release's binaries."""
+"""Tests for fallback alerts on PostgreSQL. Set RELEASED_BIN to a directory of released binaries."""
 
 import os
 import time

@@ -386,7 +386,8 @@ class Files(FleetCase):
             path.write_text(re.sub(r"(?m)^value: .*", "", path.read_text()))
         self.assertEqual(self.apply("out", KEY="key")["items"], [])
 
-        # A repeated import must not undo a rotation, even if the secret's file has moved.
+        # Importing again must not restore the old password. This must hold even after the secret's
+        # YAML file has been renamed.
         [password_file] = self.repository.glob("out/body-password-*")
         password_file.rename(self.repository / "out/moved.yaml")
         for flags in (["--named-secrets"], []):

@@ -1,4 +1,4 @@
-"""Tests base paths, backups to stdout, and HTTPS and backups with PostgreSQL."""
+"""Tests for hosting options: base paths, backups to stdout, and HTTPS and backups on PostgreSQL."""
 
 import json
 import os

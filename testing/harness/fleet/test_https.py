@@ -29,7 +29,7 @@ CLOSED_PORT = 9
 
 
 def renewal_info_id(der: bytes) -> str:
-    """Returns a certificate's identifier according to RFC 9773."""
+    """Returns the ID under which a CA serves a certificate's renewal information (RFC 9773)."""
     certificate = x509.load_der_x509_certificate(der)
     issuer = certificate.extensions.get_extension_for_class(x509.AuthorityKeyIdentifier).value
     serial = certificate.serial_number
@@ -51,7 +51,7 @@ class Https(FleetCase):
         )
 
     def fetch_certificate(self, domain: str = DOMAIN) -> bytes | None:
-        """Returns the served certificate, if it is valid for the domain."""
+        """Returns the server's certificate, or `None` if a verified TLS connection fails."""
         try:
             with self.connect(domain) as connection:
                 return connection.getpeercert(binary_form=True)
@@ -85,7 +85,11 @@ class Https(FleetCase):
         wait_for("nginx", lambda: is_listening(address))
 
     def assert_old_links_open_with_hsts(self, port: int | None) -> None:
-        """HSTS makes a browser change a link's scheme, but not its port."""
+        """Asserts that old `http://` links still work in a browser that has seen the HSTS header.
+
+        The browser changes the link to `https://` but keeps the port. That port must also serve
+        HTTPS.
+        """
         for url in (f"https://{DOMAIN}:{port}/status/storefront", f"https://{PAGE_DOMAIN}:{port}/"):
             response = self.get(url)
             self.assertIn(b"storefront", response.read(), url)
@@ -104,7 +108,8 @@ class Https(FleetCase):
         self.wait_for_certificate()
 
     def test_certificate_is_replaced_early_if_the_ca_suggests_it(self) -> None:
-        # This version of Pebble has no renewal information, so nginx serves it from files.
+        # This version of Pebble doesn't suggest renewal times. The test writes the suggestions to
+        # files instead, and nginx serves them.
         self.ca.start()
         address = f"{self.host}:8443"
         directory = self.ca.directory() | {"renewalInfo": f"https://{address}/"}

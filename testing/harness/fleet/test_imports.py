@@ -20,7 +20,7 @@ from .case import BIN_DIR, TIMEOUT, FleetCase
 JSON_HEADER_MATCH = {"header": "Content-Type", "regexp": "json"}
 DEBUG_HEADER_MATCH = {"header": "X-Debug", "regexp": "."}
 SKIP_TLS_VERIFY = {"tls_config": {"insecure_skip_verify": True}}
-# Maps each module name to its prober options and its targets.
+# Maps the name of a blackbox_exporter module to (prober options, targets).
 HTTP_MODULES = {
     "plain": (
         {},
@@ -115,7 +115,7 @@ class DnsHandler(BaseRequestHandler):
 
 
 def blackbox_modules():
-    """Returns (prober, options, targets) by module name."""
+    """Returns the blackbox_exporter modules to test, as name -> (prober, options, targets)."""
     modules = {name: ("http", *case) for name, case in HTTP_MODULES.items()} | TCP_MODULES
     for rule in DNS_VALIDATION_RULES:
         for number, pattern in enumerate(DNS_RECORD_PATTERNS):
@@ -181,9 +181,10 @@ class Imports(FleetCase):
         )
 
     def write_configuration(self, addresses):
-        """Writes the files to import, and returns their directory and the number of targets.
+        """Writes the configuration files to import. Returns (directory, number of targets).
 
-        Each target's `case` label is the query string that probes it through the exporter.
+        Each target has a `case` label. The label holds the query string for probing that target
+        with blackbox_exporter.
         """
         directory = self.directory / "old"
         modules = {}

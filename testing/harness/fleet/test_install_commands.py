@@ -1,6 +1,6 @@
-"""Tests how saved install and upgrade commands verify their scripts.
+"""Tests that saved install and upgrade commands verify the scripts that they download.
 
-`make campaign NAME=agent-upgrades` runs the scripts themselves on hosts with systemd.
+To test the scripts themselves on hosts with systemd, run `make campaign NAME=agent-upgrades`.
 """
 
 import hashlib
@@ -16,7 +16,8 @@ from .shell import ShellCase
 # message repeats the argument, which proves that the script ran.
 INVALID_ARGUMENT = "--nothing"
 LINK_KEY = "07" * 32
-# Users have saved commands like this one, so never update it. The key ID belongs to LINK_KEY.
+# Never update this command. Users have saved commands like it, and those must keep working. The
+# last hex string is the ID of LINK_KEY.
 SAVED_COMMAND = (
     "f=$(mktemp) && curl -fsSgo \"$f\" '{url}/install/bootstrap-v1.sh' && "
     'echo "bf0c290ccab0a402240ab12bb4550de0c8799d57a5301422a420ba123e1d2b3a  $f" | '
@@ -48,7 +49,7 @@ class SavedCommands(ShellCase):
         return self.api.raw_request("GET", f"/install/signed/{key_id}/{name}")[1]
 
     def route_through_proxy(self, command: str, path: str, modify: Callable[[bytes], bytes]) -> str:
-        """Points a command at a proxy that modifies the responses for `path`."""
+        """Rewrites `command` to download through a proxy. The proxy applies `modify` to `path`."""
         api = self.api
 
         class Proxy(BaseHTTPRequestHandler):

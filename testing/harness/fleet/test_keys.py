@@ -1,4 +1,4 @@
-"""Tests online key rotation, and recovery from lost keys."""
+"""Tests for rotating keys without downtime, and for recovering from lost keys."""
 
 import os
 import re

@@ -9,12 +9,12 @@ from .browser import Browser
 from .case import IS_CAMPAIGN, FleetCase
 from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer
 
-# At most six region columns fit next to the uptime column.
+# The console has room for at most six region columns next to the uptime column.
 REGIONS = ("ap-south", "eu-west", "eu-north", "sa-east", "us-east", "us-west")[
     : 6 if IS_CAMPAIGN else 2
 ]
 DNS_RECORD = "192.0.2.7"
-# Use a second host, because incidents on the same host would be grouped into one row.
+# The console groups incidents on the same host into one row. A second host gives a separate row.
 SECOND_HOST = "127.0.0.2"
 
 
@@ -24,7 +24,10 @@ class Lists(FleetCase):
         return 503 if (monitor, region) == ("partly", REGIONS[0]) else 200
 
     def create_monitor(self, name, **fields):
-        """Uses a longer timeout, because the browser's CPU load can slow down healthy checks."""
+        """Creates a monitor with a long timeout.
+
+        The browser's CPU load can slow down healthy checks.
+        """
         return super().create_monitor(name, interval="4s", timeout="4s", **fields)
 
     def test_cells_and_badges_show_failure_details(self):

@@ -1,4 +1,4 @@
-"""Tests which pings, headers and values a monitor accepts, and how it rejects the others."""
+"""Tests for validation of monitor input: pings, headers and field values."""
 
 import base64
 import subprocess

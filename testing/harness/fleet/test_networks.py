@@ -1,4 +1,4 @@
-"""Tests agent connections with blocked UDP, proxies and a small MTU."""
+"""Tests for agent connections on difficult networks: blocked UDP, proxies and a small MTU."""
 
 import subprocess
 from contextlib import ExitStack

@@ -27,7 +27,10 @@ JWT_SECRET = "planted " * 5
 
 class OneHost(FleetCase):
     def start_one_host(self, settings="", agent_settings=""):
-        """Starts `one-host`, which keeps the database and agent state in `--data` by default."""
+        """Starts `hyperverge one-host`.
+
+        By default, it stores all its state in the `--data` directory.
+        """
         config = self.directory / "one.toml"
         agent = self.directory / "agent.toml"
         config.write_text(

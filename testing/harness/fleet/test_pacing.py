@@ -1,4 +1,4 @@
-"""Tests the request rate that monitors cause at their target."""
+"""Tests for the rate at which monitors send requests to their target."""
 
 import os
 import time
@@ -57,13 +57,14 @@ class Pacing(PacingCase):
         self.api.call("PATCH", f"monitors/{monitor}", {"name": "renamed", "labels": {"tier": "1"}})
         self.assertEqual(region_states(), states_before)
 
-        # Any check that the edit triggered would run before a newer monitor's first check, so wait
-        # for that first check.
+        # The edit must not trigger a check. To be sure, create another monitor and wait for its
+        # first checks. Any check from the edit would have run by then.
         later_monitor = self.create_monitor("later", interval="24h")
         wait_for("the later monitor", lambda: len(self.results(later_monitor)) >= len(REGIONS))
         self.assertEqual((self.requests(edited_at), region_states()), ([], states_before))
 
-        # The edit preserves the failure count, so one more failed check marks each region as down.
+        # Each region failed once before the edit. The edit must keep that count, so one more
+        # failure marks the region as down.
         self.assertEqual({item["revision"] for item in self.check_now(monitor)["items"]}, {2})
         self.assertEqual({state for state, _ in region_states()}, {"down"})
 

@@ -1,4 +1,4 @@
-"""Tests custom domains for status pages behind Apache, and the permissions to assign a domain."""
+"""Tests for custom status page domains. They cover Apache as a proxy, and who may set a domain."""
 
 from contextlib import closing
 from http.client import HTTPConnection
@@ -35,7 +35,7 @@ class PageDomains(FleetCase):
             {"host": f"{DOMAIN.upper()}.:8443"},
             {"host": DOMAIN, "x-forwarded-host": CONSOLE_DOMAIN},
             {"host": DOMAIN, "forwarded": f'host="{CONSOLE_DOMAIN}'},
-            # A CDN in front of Apache has already replaced the host.
+            # In these cases, a CDN in front of Apache has already replaced the `Host` header.
             {"host": CONSOLE_DOMAIN, "x-forwarded-host": DOMAIN},
             {"host": CONSOLE_DOMAIN, "forwarded": f'proto=https; Host="{DOMAIN}:443"'},
         ):

@@ -1,4 +1,4 @@
-"""Tests traceroutes from unprivileged agents, through routers in network namespaces."""
+"""Tests for traceroutes. The agents run unprivileged, behind simulated routers."""
 
 import os
 import socket

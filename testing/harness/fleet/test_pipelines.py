@@ -1,4 +1,4 @@
-"""Tests the CLI in CI pipelines: deployment gates, the canary example and exit codes."""
+"""Tests for using the CLI in CI pipelines: deployment gates, the canary example and exit codes."""
 
 import json
 import threading
@@ -31,7 +31,7 @@ def read_guide_code_block(language: str) -> str:
 
 
 class Deployment:
-    """Simulates a service that records requests, and fails after `healthy_checks` checks."""
+    """Simulates a deployed service. It passes the first `healthy_checks` checks, and then fails."""
 
     def __init__(self, healthy_checks: float = float("inf")) -> None:
         self.healthy_checks = healthy_checks

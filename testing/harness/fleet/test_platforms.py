@@ -1,4 +1,7 @@
-"""Tests restrictive platforms: injected variables, file limits, a read-only root and firewalls."""
+"""Tests for running on restrictive platforms.
+
+They cover injected environment variables, open file limits, read-only file systems and firewalls.
+"""
 
 import resource
 import select
@@ -35,8 +38,8 @@ def service_link_variables(*services: str) -> dict[str, str]:
 class Firewall(StreamRequestHandler):
     """Simulates a web application firewall in front of the control plane.
 
-    It blocks requests without HyperVerge's User-Agent. It also blocks paths under
-    `/blocked/<status>`, and responds to them with that HTTP status.
+    The firewall blocks requests that lack HyperVerge's User-Agent. It also blocks paths under
+    `/blocked/<status>`. For example, `/blocked/403` returns HTTP 403.
     """
 
     rbufsize = 0
@@ -105,12 +108,13 @@ class Servers(FleetCase):
         )
         self.assertEqual(resource.prlimit(agent.pid, resource.RLIMIT_NOFILE), (128, 128))
 
-        # This socket simulates unresponsive targets: once its backlog is full, new connections
-        # hang.
+        # This socket simulates an unresponsive target. It never accepts connections, so its backlog
+        # fills up and new connections hang.
         port = self.enterContext(socket.create_server(("", 0), backlog=0)).getsockname()[1]
         network = {"addresses": [f"127.0.0.{number}" for number in range(11, 17)]}
         healthy_id = self.create_monitor("healthy")
-        # With six addresses each, these monitors would need more sockets than the agent may open.
+        # Each of these monitors connects to six addresses. Together, they need more sockets than
+        # the agent's open file limit allows.
         hanging_ids = [
             self.create_monitor(
                 f"hang-{number}",

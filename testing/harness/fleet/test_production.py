@@ -1,4 +1,4 @@
-"""Tests the steps that prepare for production: SMTP, required 2FA and the readiness checklist."""
+"""Tests for production setup: SMTP, mandatory 2FA and the readiness checklist."""
 
 import json
 from urllib.parse import urlsplit

@@ -1,6 +1,6 @@
-"""Tests that each item of the production readiness checklist detects faults and their repair.
+"""Tests for the production readiness checklist. Each item must detect a problem and its fix.
 
-Unit tests cover certificates and age limits, and `test_agent_fleet.py` covers the agent items.
+Unit tests cover certificates and age limits. `test_agent_fleet.py` covers the items about agents.
 """
 
 import os
@@ -18,7 +18,8 @@ from harness.programs import Config
 
 from .case import FleetCase
 
-# Pairs a context manager that causes a fault with the text that the readiness item must then show.
+# A test case is (fault, expected text). The fault is a context manager that causes a problem. The
+# readiness checklist must then show the expected text.
 FaultCase = tuple[AbstractContextManager[None], str]
 
 PASSPHRASE = "a passphrase that is long enough"
@@ -100,7 +101,10 @@ class Readiness(FleetCase):
         self.receiver_status = 200
 
     def add_pager(self, **fields: object) -> dict[str, AbstractContextManager[None]]:
-        """Creates the channel `pager`, and returns the changes after which it needs a new test."""
+        """Creates the channel `pager`, and returns several ways to edit it.
+
+        After each edit, the readiness checklist must ask for a new test notification.
+        """
         call = self.api.call
         call("POST", "secrets", {"name": "URL", "value": self.url, "hosts": [self.host]})
         self.add_webhook("pager", config={"url": "{{secret.URL}}"}, **fields)
@@ -123,8 +127,8 @@ class Readiness(FleetCase):
         self.add_webhook("phone", kind="ntfy", config=ntfy)
         self.create_monitor("shop", notify=["pager", "mail", "phone", "paused"])
         self.create_monitor("blog")
-        # A paused monitor and a route that matches nothing send no alerts, so they may use the
-        # untested channel `spare`.
+        # The channel `spare` is untested, but the checklist must not complain about it. Only a
+        # paused monitor and a route without matches use it, so it never receives an alert.
         self.create_monitor("retired", notify=["spare"], enabled=False)
         unused = {"name": "unused", "match": {"labels": {"app": "none"}}, "channels": ["spare"]}
         self.api.create("routes", unused)
@@ -265,7 +269,8 @@ class Readiness(FleetCase):
         self.installation.connect_agents(["eu", "us", "office"])
         self.api.call("PATCH", "regions/office", {"private": True})
         self.create_monitor("shop", regions=["eu", "us", "office"])
-        # These monitors don't need three regions.
+        # These monitors don't need three regions. `wiki` runs only in a private region, `retired`
+        # is paused, and `job` is a heartbeat monitor.
         self.create_monitor("wiki", regions=["office"])
         self.create_monitor("retired", regions=["eu"], enabled=False)
         self.api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "job"})
@@ -327,7 +332,8 @@ class Readiness(FleetCase):
             "backup", {"deleted manual backup": (self.after_calling(manual.unlink), "deleted")}
         )
 
-        # This replica writes its backups to a private mount, which the other replica can't see.
+        # This replica writes its backups to a private mount. The other replica can't see those
+        # backups.
         self.backup_dir.mkdir()
         replica = self.installation.new_control_plane(
             free_address(self.host),

@@ -20,10 +20,10 @@ MONITORS = ("cart", "checkout", "login", "search", "stock")
 WRONG_ADDRESS = "10.8.0.66"
 CHECK_INTERVAL_SECONDS = 4 if IS_CAMPAIGN else 2
 FAULT_DELAY_SECONDS = 2.5 if IS_CAMPAIGN else 1.2
-# Matches the displayed delay, allowing an extra 0.2 s on a busy machine.
+# Matches the injected delay as the console displays it. A busy machine may add up to 0.2 s.
 FAULT_DELAY_PATTERN = r"2\.[5-7] s" if IS_CAMPAIGN else r"1\.[2-4] s"
-# The slowdown threshold is twice the baseline, so this delay leaves room for jitter on a busy
-# machine.
+# The target's normal response time. A check counts as slow at twice this time. A smaller value
+# would let jitter on a busy machine look like a slowdown.
 BASELINE_DELAY_SECONDS = 0.3
 OTHER_REGIONS_NORMAL_PATTERN = rf"affecting {len(MONITORS)} monitors\. Other regions are normal"
 
@@ -31,7 +31,7 @@ OTHER_REGIONS_NORMAL_PATTERN = rf"affecting {len(MONITORS)} monitors\. Other reg
 @pytest.mark.namespace
 @pytest.mark.exclusive
 class RegionFaults(FleetCase):
-    """Puts each agent behind its own routers, and makes it use the test's DNS server."""
+    """Runs each agent behind its own simulated routers. All agents use a test DNS server."""
 
     host = HOST
 
@@ -59,14 +59,15 @@ class RegionFaults(FleetCase):
             )
 
         self.faulty_profile = self.profiles[FAULTY_REGION]
-        # Chromium aborts its requests when the host gains an IP address, so wait until no
-        # address is still being configured.
+        # Wait until the host's IP addresses are fully configured before starting Chromium. Chromium
+        # aborts its requests whenever the host gains an address.
         wait_for(
             "the host's addresses", lambda: not check_output(["ip", "address", "show", "tentative"])
         )
 
         self.browser = Browser(self, "region-faults.mjs")
-        # Wait for the browser first, because its startup load would inflate the baselines.
+        # Let the browser start before creating monitors. Its CPU load would slow down the first
+        # checks, and so inflate the latency baselines.
         self.browser.wait_until_ready()
         for name in MONITORS:
             self.create_monitor(
@@ -94,8 +95,8 @@ class RegionFaults(FleetCase):
     def expect_on_dashboard(self, sentence, region=FAULTY_REGION, clicks=(), details=()):
         """Verifies how the console reports a failure that has just started.
 
-        The dashboard must match `sentence`. After following the links in `clicks`, the page must
-        match each pattern in `details`.
+        The dashboard must match `sentence`. The browser then follows the links in `clicks`. The
+        final page must match each pattern in `details`.
         """
         now = time.time()
         start = {

@@ -21,7 +21,7 @@ from .sites import PORT_BY_SCHEME, ClientConditions, Site, SiteServer
 from .tunnels import connect_delayed_link
 
 AGENT_ADDRESSES = {"paris": "10.8.1.1", "sydney": "10.8.1.2", "virginia": "10.8.1.3"}
-# Like a CDN's anycast address, this leads to a different nginx in each region.
+# Simulates a CDN's anycast address. Each region reaches a different nginx at this address.
 CDN_ADDRESS = "10.8.3.1"
 HIGH_LATENCY_CONDITIONS = ClientConditions(round_trip=0.25)
 CHECK_INTERVAL = "4s"
@@ -29,7 +29,7 @@ CHECK_INTERVAL = "4s"
 
 @dataclass(frozen=True)
 class SlowRegionCase:
-    """Describes a monitor that is slower in one region, and the causes that must be reported.
+    """A monitor that is slower in one region. HyperVerge must report `causes` as the explanation.
 
     The monitor names are neutral, so that they don't reveal the cause in a screenshot.
     """

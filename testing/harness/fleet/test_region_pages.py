@@ -1,4 +1,4 @@
-"""Tests the region comparison pages with 30 regions, including a slow and an offline region."""
+"""Tests for the region comparison pages. Of the 30 regions, one is slow and one is offline."""
 
 import asyncio
 import math
@@ -34,7 +34,7 @@ class RegionPages(FleetCase):
         return 200
 
     def compute_latency_quantiles(self, monitor, end):
-        """Computes each region's latency quantiles from raw results, using the nearest rank."""
+        """Computes each region's latency percentiles from raw results (nearest-rank method)."""
         durations = {region: [] for region in REGIONS}
         for result in self.results(monitor):
             if (

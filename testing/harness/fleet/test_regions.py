@@ -1,4 +1,4 @@
-"""Tests regions with several agents, private regions, and renaming a region."""
+"""Tests for regions: multiple agents per region, private regions and renaming."""
 
 import time
 from collections import defaultdict

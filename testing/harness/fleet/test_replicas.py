@@ -1,4 +1,4 @@
-"""Tests failover and upgrades with two control plane replicas that share a PostgreSQL database."""
+"""Tests for failover and upgrades. Two control plane replicas share a PostgreSQL database."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Tests SLOs, reports and history corrections in the console."""
+"""Tests for the console's SLO pages, reports and history corrections."""
 
 from harness.addresses import free_address
 

@@ -1,4 +1,4 @@
-"""Tests restoring a backup that predates later key changes."""
+"""Tests for restoring a backup that was taken before a key changed."""
 
 from harness.clock import wait_for
 

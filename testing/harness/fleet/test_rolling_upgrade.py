@@ -1,4 +1,7 @@
-"""Tests alerts across a rolling upgrade. RELEASED_BIN must point to a release's binaries."""
+"""Tests for alerts during a rolling upgrade.
+
+Set RELEASED_BIN to a directory of released binaries.
+"""
 
 import os
 import time
@@ -13,7 +16,7 @@ from harness.database import scratch_database
 
 from .case import BIN_DIR, FleetCase
 
-# Each monitor fails with its own status, so that their alerts aren't grouped.
+# Each monitor fails with a different HTTP status, so that the alerts aren't grouped.
 FAILURE_STATUS_BY_MONITOR = {
     "open": 500,
     "acknowledged": 502,

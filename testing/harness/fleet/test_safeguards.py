@@ -1,4 +1,4 @@
-"""Tests that a lost setting, a dry run or an outdated ETag never causes an unintended change."""
+"""Tests for safeguards against unintended changes: lost settings, dry runs and outdated ETags."""
 
 import json
 import re

@@ -1,4 +1,7 @@
-"""Tests requests to Vault and AWS against mocks. The `secrets` campaign uses a real Vault."""
+"""Tests for reading secrets from mocks of Vault and AWS.
+
+The `secrets` campaign uses a real Vault.
+"""
 
 import json
 import threading

@@ -16,8 +16,8 @@ SLOW_REGION = "ap-south"
 HEALTHY_REGION = "eu-west"
 OFFLINE_REGION = "us-east"
 REGIONS = (SLOW_REGION, HEALTHY_REGION, OFFLINE_REGION)
-# Each monitor's normal response time, in seconds. The slowdown threshold is twice the baseline,
-# which leaves room for jitter on a busy machine.
+# Each monitor's normal response time. A check counts as slow at twice this time. Smaller values
+# would let jitter on a busy machine look like a slowdown.
 BASELINE_SECONDS_BY_MONITOR = {"cart": 0.5, "login": 0.3}
 SLOW_RESPONSE_SECONDS = 1.2
 

@@ -1,4 +1,4 @@
-"""Tests the `traceparent` header on checks, and the control plane's OpenTelemetry spans."""
+"""Tests for tracing: the `traceparent` header on checks, and the control plane's spans."""
 
 import os
 import socket
@@ -207,7 +207,8 @@ class Tracing(FleetCase):
         self.assertIn(f"x-key: {SECRET}".encode(), export.recv(65536))
         self.failing.add("shop")
         self.create_monitor("shop", notify=["hook"], **TRACING_FIELDS)
-        # Overflow the span queue. If a full queue blocked requests, these calls would time out.
+        # Send enough requests to fill the queue of trace spans. A full queue must not block
+        # requests.
         for _ in range(50):
             self.api.items("monitors")
         wait_for("the notification", lambda: self.notifications)

@@ -1,7 +1,8 @@
-"""Tests the automatic backup before a schema migration, using a database saved by version 0.5.0.
+"""Tests for the automatic backup that precedes a schema migration.
 
-The tests run in their own namespaces, because they mount a disk, and because the saved database
-has notification channels that must not be contacted.
+The tests start from a database that version 0.5.0 saved. They mount a disk, so they need a mount
+namespace. They also need a network namespace, so that the saved notification channels can't be
+contacted.
 """
 
 import fcntl
@@ -49,7 +50,7 @@ class UpgradeBackups(FleetCase):
         return backup
 
     def test_first_start_takes_a_backup_that_restores(self) -> None:
-        """If RELEASED_BIN points to version 0.5.0, that version restores the backup and starts."""
+        """Set RELEASED_BIN to the 0.5.0 binaries to restore the backup with that version."""
         (self.backup_dir / "before-upgrade-to-0.5.0.backup").touch()
         for command in (["keys", "list"], ["keys", "reset"], ["check-config"]):
             self.control_plane.run(*command)

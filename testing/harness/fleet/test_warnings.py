@@ -1,4 +1,4 @@
-"""Tests `warn.assert`, from the target's response to alerts, status pages and uptime."""
+"""End-to-end tests for `warn.assert`. They cover alerts, status pages and uptime."""
 
 import json
 import threading
@@ -9,7 +9,8 @@ from harness.clock import wait_for
 from .shell import ShellCase
 
 TOKEN = "k8Qz3vXw71LmPa92"
-# Maps each monitor name, which is also its URL path, to the expression that reads its status.
+# Maps a monitor name to an expression that extracts the status from the response. The monitor's
+# name is also its URL path.
 STATUS_EXPRESSIONS = {"json": "response.json().status", "text": "response.body.trim()"}
 
 
@@ -37,7 +38,10 @@ class Warnings(ShellCase):
         self.servers: list[HealthServer] = []
 
     def start_target(self) -> str:
-        """Returns the URL of a new server on its own network, so that alerts aren't grouped."""
+        """Starts a target server, and returns its URL.
+
+        Each server is on a different network, so that the control plane doesn't group their alerts.
+        """
         host = next(self.installation.target_hosts)
         server = self.enterContext(HealthServer((host, 0), HealthHandler))
         threading.Thread(target=server.serve_forever, daemon=True).start()

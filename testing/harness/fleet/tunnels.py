@@ -1,4 +1,7 @@
-"""Simulates network delay between namespaces with TUN devices, because some kernels lack netem."""
+"""Simulates network delay between namespaces.
+
+It uses TUN devices, because some kernels lack the netem network emulator.
+"""
 
 import fcntl
 import os
@@ -27,7 +30,10 @@ def open_tun(name: str) -> int:
 
 
 def create_link(namespace: Namespace, address: str) -> tuple[int, int]:
-    """Returns the host's and the namespace's TUN devices. The caller must forward the packets."""
+    """Creates two TUN devices, and returns their file descriptors: (host, namespace).
+
+    The caller must copy packets between the two devices.
+    """
     name = f"near{namespace.pid}"
     devices = open_tun(name), open_tun("far")
     ip(
@@ -40,7 +46,10 @@ def create_link(namespace: Namespace, address: str) -> tuple[int, int]:
 
 
 class PacketDelayQueue:
-    """Writes packets to a device in order, each after the same delay."""
+    """Delays each packet by a fixed time, and then writes it to a device.
+
+    Keeps packets in order.
+    """
 
     def __init__(self, device: int, seconds: float) -> None:
         self.device = device

@@ -113,7 +113,10 @@ def check_adding_regions() -> None:
 
 
 def check_individual_packages() -> None:
-    """Installs the individual packages, then checks that adding `hyperverge` changes nothing."""
+    """Installs the packages one by one.
+
+    Adding the `hyperverge` package must then change nothing.
+    """
     with new_host("parts") as host:
         host.shell(
             strip_build_commands(
@@ -141,7 +144,10 @@ def check_individual_packages() -> None:
 
 
 def check_port_conflict() -> None:
-    """Checks that a failed start reports its cause, and that reinstalling prints the setup URL."""
+    """Installs HyperVerge while another program is using its port.
+
+    The output must name the cause. After the port is freed, reinstalling must print the setup URL.
+    """
     with new_host("taken") as host:
         host.shell(
             "systemd-run --unit other python3 -m http.server 4000; "
@@ -160,7 +166,8 @@ def check_port_conflict() -> None:
 
 
 def check_container() -> None:
-    # Cleanup deletes the `hyperverge` container and volume, so don't run if they already exist.
+    # At the end, this test deletes the container and the volume named `hyperverge`. Refuse to run
+    # if either already exists, because it could hold real data.
     existing_names = (
         run("podman", "ps", "--all", "--format", "{{.Names}}").split()
         + run("podman", "volume", "ls", "--quiet").split()

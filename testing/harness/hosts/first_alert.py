@@ -1,4 +1,4 @@
-"""Builds a shell script from the quick start guide. A local server mocks the website and Slack."""
+"""Builds a shell script from the quick start guide. A local mock replaces the website and Slack."""
 
 from .host import read_documented_commands
 
@@ -31,7 +31,7 @@ curl --silent --retry 9 --retry-connrefused http://127.0.0.1:8080/
 
 
 def retry_command(command: str) -> str:
-    """Returns a shell command that retries for one minute, the limit that the guide promises."""
+    """Wraps `command` in a retry loop. The loop gives up after a minute, as the guide promises."""
     return f"timeout 60 sh -c 'until {command}; do sleep 1; done'\n"
 
 

@@ -1,4 +1,7 @@
-"""Simulates a fresh Debian host with systemd, using a Podman container with its own network."""
+"""Simulates a fresh Debian host.
+
+The host is a Podman container with systemd and its own network.
+"""
 
 import re
 import subprocess
@@ -79,8 +82,8 @@ class Host:
             "pipefail",
             "-s",
         ]
-        # Braces make the shell parse the whole script first, so no command can consume it from
-        # stdin.
+        # The shell reads the script from stdin, so a command could accidentally read the rest of
+        # the script as input. The braces prevent that: the shell must parse the whole block first.
         script = f"{{\n{commands}\n}}\n"
         result = subprocess.run(
             shell,

@@ -13,8 +13,8 @@ from .host import TIMEOUT_SECONDS, Host, new_host, require, run
 MAX_INSTALL_SECONDS = 30
 AGENT_PACKAGES_DIR = "/usr/share/hyperverge/agent-packages"
 PROXY_PORT = 18888
-# Makes Debian act as an RPM host. rpm can't see Debian's packages, so a stub package provides the
-# dependencies.
+# This script makes a Debian host act like an RPM host. rpm can't see the installed Debian packages,
+# so the script builds a stub RPM that satisfies the dependencies.
 RPM_HOST_SETUP_SCRIPT = """
 rm /etc/debian_version
 provides=$(for file in *.rpm; do rpm -qpR "$file"; done | grep -v '^rpmlib\\|^hyperverge\\|^config' | sort -u)
@@ -103,8 +103,8 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
         assert_install_fails(
             host, "a name as a network", f"{valid_command} --allow db.internal", "db.internal"
         )
-        # Simulate corruption in transit. Keeping the size and mtime stops the control plane from
-        # recomputing the checksum.
+        # Corrupt the packages, as a bad download would. Keep each file's size and modification
+        # time, so that the control plane keeps serving the old checksum.
         control_plane_host.shell(
             f"cd {AGENT_PACKAGES_DIR}; cp -a . /tmp/kept; for file in *; do printf x | "
             'dd of="$file" bs=1 seek=999 conv=notrunc; touch -r "/tmp/kept/$file" "$file"; '
@@ -125,7 +125,7 @@ def check_deb(api: Api, control_plane_host: Host) -> None:
 
 
 def check_proxy(api: Api, control_plane_host: Host, host: Host, command: str) -> None:
-    """Installs through an HTTP proxy, and without a terminal, as cloud-init would."""
+    """Installs the agent through an HTTP proxy. There is no terminal, as under cloud-init."""
     gateway = host.gateway
     run(
         "nsenter",

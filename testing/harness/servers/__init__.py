@@ -1,4 +1,5 @@
-"""Compares checks with each server's native client, and cron schedules with cronsim.
+"""Compares HyperVerge's checks with the official clients of real servers.
 
-Run these tests with `make campaign NAME=servers`.
+Also compares cron schedules with the cronsim library. Run these tests with
+`make campaign NAME=servers`.
 """

@@ -1,4 +1,4 @@
-"""Starts real servers, and compares each check variant with the server's native client."""
+"""Starts real servers. Checks that HyperVerge and each server's own client get the same result."""
 
 import json
 import os
@@ -17,7 +17,8 @@ from harness.clock import wait_for
 ROOT = Path(__file__).resolve().parents[3]
 EXAMPLES_DIR = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"]) / "examples"
 CONDA_DIR = ROOT / ".test/tools/conda"
-# MySQL exempts 127.0.0.1 from host blocking, so the tests use another address in their namespace.
+# MySQL blocks hosts that cause many errors, but never blocks 127.0.0.1. The tests use another
+# address, so that they notice if a check would get its host blocked.
 HOST = "10.45.0.1"
 CHECKS_PER_VARIANT = int(os.environ.get("CHECKS", "300"))
 PASSWORD = "s3cret-pass"
@@ -27,14 +28,14 @@ TIMEOUT_SECONDS = 120
 
 @dataclass
 class CheckVariant:
-    """Pairs a monitor configuration with the equivalent call to the server's native client."""
+    """A monitor configuration, and the equivalent call to the server's own client."""
 
     monitor: dict
-    # A function that returns whether the native client succeeds.
+    # A function that runs the server's own client, and returns whether the client succeeded.
     reference_client: object
     # The failure reason that the check must report.
     reason: str | None = None
-    # Whether the check must report `unsupported`, even if the native client succeeds.
+    # If true, the check must report `unsupported`, even if the server's own client succeeds.
     is_unsupported: bool = False
 
 
@@ -112,7 +113,11 @@ class ServerCase(unittest.TestCase):
         self.assertIsNone(process.poll(), log.read_text())
 
     def compare_with_client(self, variant, pause=0):
-        """Runs the check before the native client, so that it can't rely on a cached login."""
+        """Asserts that HyperVerge's check and the server's own client get the same result.
+
+        The check runs first. Otherwise, the check might pass only because the server had cached the
+        client's login.
+        """
         monitor_json = json.dumps({"name": "server", "timeout": "30s", **variant.monitor})
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
         with subprocess.Popen([EXAMPLES_DIR / "check", f"{HOST}/32"], **pipes) as checker:

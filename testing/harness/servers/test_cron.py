@@ -1,4 +1,4 @@
-"""Tests two years of cron schedules against cronsim, a library that matches Debian's cron."""
+"""Compares two years of cron run times with cronsim, a library that behaves like Debian's cron."""
 
 import unittest
 from datetime import UTC, datetime
@@ -16,8 +16,9 @@ TIME_ZONES = (
     "Europe/London",
     "Asia/Kathmandu",
 )
-# These zones change their clocks at midnight or by half an hour, where cronsim mishandles wildcard
-# hours and minutes. For those cases, take local times from cronsim and convert them here.
+# These zones change their clocks at midnight, or by only half an hour. In these zones, cronsim
+# mishandles a `*` in the hour or minute field. For such expressions, the test asks cronsim for
+# local times, and does the time zone conversion itself.
 UNUSUAL_DST_ZONES = ("America/Santiago", "Australia/Lord_Howe")
 CRON_EXPRESSIONS = (
     *(

@@ -1,4 +1,4 @@
-"""Tests MySQL and MariaDB checks with each authentication plugin."""
+"""Tests for MySQL and MariaDB checks, with each authentication plugin."""
 
 from itertools import product
 
@@ -80,7 +80,11 @@ class Mysql(ServerCase):
         )
 
     def build_variants(self, plugins, flags):
-        """`flags` maps `none`, `starttls` and `untrusted` to the native client's TLS options."""
+        """Builds the test cases for every authentication plugin and security mode.
+
+        `flags` holds the MySQL client's TLS options. Its keys are `none`, `starttls` and
+        `untrusted`.
+        """
         variants = []
         for name, security in product(plugins, SECURITY_MODES):
             login = {"security": security, "username": f"{name}_{security}", "password": PASSWORD}
@@ -127,7 +131,10 @@ class Mysql(ServerCase):
         )
 
     def compare_with_client(self, variant, pause=0):
-        """Also asserts that checks cause no handshake errors, which would get the host blocked."""
+        """Compares the check with the MySQL client, and asserts that it causes no handshake errors.
+
+        MySQL blocks a host after too many handshake errors.
+        """
         query = (
             "SELECT SUM(COUNT_HANDSHAKE_ERRORS) FROM performance_schema.host_cache "
             f"WHERE IP = '{HOST}'"

@@ -1,4 +1,4 @@
-"""Tests PostgreSQL and PgBouncer checks with each authentication method."""
+"""Tests for PostgreSQL and PgBouncer checks, with each authentication method."""
 
 import os
 import shutil
@@ -18,7 +18,8 @@ from .case import (
     is_listening,
 )
 
-# SASLprep normalises the first password to `pä2ss`, and rejects the second.
+# SCRAM authentication normalises passwords with the SASLprep algorithm. SASLprep turns the first
+# password into `pä2ss`, and rejects the second password.
 SPECIAL_PASSWORDS = {"unicode": "pä²ss", "forbidden": "pä²ss\ue000"}
 AUTH_METHOD_BY_USER = {
     "scram": "scram-sha-256",

@@ -1,4 +1,4 @@
-"""Tests Valkey and Redis checks with a shared password and with ACL users."""
+"""Tests for Valkey and Redis checks, with a shared password and with ACL users."""
 
 from .case import (
     CONDA_DIR,
@@ -15,7 +15,7 @@ from .case import (
 
 class Redis(ServerCase):
     def start_server(self, server, password):
-        """Returns the plaintext port and the TLS port."""
+        """Starts the server. Returns (plaintext port, TLS port)."""
         plain_port = free_port()
         tls_port = free_port()
         user_options = [
@@ -78,7 +78,8 @@ class Redis(ServerCase):
                 arguments += ["--user", login["username"]]
             if login:
                 arguments += ["--pass", login.get("password", "")]
-            # Without a login, a check only verifies that the server speaks its protocol.
+            # A check without credentials only verifies that the server speaks the Redis protocol. A
+            # NOAUTH error therefore counts as success.
             accepted_replies = ("PONG",) if login else ("PONG", "NOAUTH")
             return CheckVariant(
                 monitor, lambda: run(*arguments, "PING").stdout.startswith(accepted_replies), reason

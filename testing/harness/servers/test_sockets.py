@@ -1,4 +1,4 @@
-"""Tests gRPC and WebSocket checks against etcd, grpcio and websockets servers."""
+"""Tests for gRPC and WebSocket checks. The servers are etcd, grpcio and the websockets library."""
 
 import ssl
 import sys

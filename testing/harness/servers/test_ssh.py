@@ -1,4 +1,4 @@
-"""Tests SSH checks against OpenSSH and Dropbear, with each key exchange and host key type."""
+"""Tests for SSH checks against OpenSSH and Dropbear, with each key exchange and host key type."""
 
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -57,7 +57,11 @@ class Ssh(ServerCase):
             self.public_keys[name] = self.directory / f"{name}.pub"
 
     def build_variant(self, client, port, expected_key, options=(), **expectations):
-        """The native client succeeds if it accepts the host key and reaches authentication."""
+        """Builds a test case that compares an SSH check with the `ssh` client.
+
+        The client counts as successful if it accepts the host key and gets as far as
+        authentication.
+        """
         known_hosts = self.directory / f"known-{port}-{expected_key}"
         known_hosts.write_text(f"[{HOST}]:{port} {self.public_keys[expected_key].read_text()}")
         key_fields = self.run_checked("ssh-keygen", "-lf", self.public_keys[expected_key]).split()
@@ -133,7 +137,10 @@ class Ssh(ServerCase):
         self.check_openssh("/usr/sbin/sshd", "/usr/bin/ssh", KEY_EXCHANGES, 0)
 
     def test_current_openssh(self):
-        """Pauses between checks, because recent versions block frequent unauthenticated clients."""
+        """Waits between checks.
+
+        Recent OpenSSH blocks clients that often connect without logging in.
+        """
         bin_dir = CONDA_DIR / "openssh/bin"
         self.check_openssh(
             bin_dir / "sshd",

@@ -108,7 +108,10 @@ def parse_options() -> Options:
 def run_rounds(
     options: Options, plans: Sequence[RoundPlan], directory: Path, finished_rounds: list[Round]
 ) -> None:
-    """Runs rounds on one installation, and rechecks the earlier rounds after each one."""
+    """Runs the planned rounds on one installation.
+
+    After each round, rechecks all earlier rounds.
+    """
     directory.mkdir()
     rounds: list[Round] = []
     with ExitStack() as stack:
@@ -154,7 +157,10 @@ def run_rounds(
 def run_in_parallel(
     options: Options, plans: Sequence[RoundPlan], directory: Path, finished_rounds: list[Round]
 ) -> bool:
-    """Distributes the rounds across installations, and returns whether all of them completed."""
+    """Runs the rounds in parallel on several installations.
+
+    Returns whether every round completed.
+    """
     count = min(options.installations, len(plans))
     with ThreadPoolExecutor(count) as pool:
         futures = [

@@ -9,8 +9,8 @@ from .limits import MIN_UNCONFIRMED_OUTAGE_SECONDS, RESULT_LOSS_WINDOW_SECONDS
 from .log import InstallationLog, Interpretation, MonitorLog, MonitorSettings, Request
 
 STATES_BY_SEVERITY: Sequence[State] = ("up", "degraded", "down")
-# Allows for the target and the agent recording slightly different times for a check. This matters
-# when the gap between checks is close to `stale_after`.
+# The target and the agent record slightly different times for the same check. This margin covers
+# the difference. It matters when the time between two checks is close to `stale_after`.
 TIMING_MARGIN_SECONDS = 0.5
 
 
@@ -100,7 +100,10 @@ def affects_verdict(
 def region_state_track(
     requests: Sequence[Request], log: MonitorLog, interpretation: Interpretation, now: float
 ) -> StateTrack:
-    """Returns one region's state over time. Pausing sets it to `none` until the next check."""
+    """Returns the monitor's state in one region over time.
+
+    When the monitor is paused, the state becomes `none`. It stays `none` until the next check.
+    """
     pause_times = [
         interpretation.effective_time(revision.api_call)
         for revision in log.revisions
@@ -153,10 +156,11 @@ def quorum_verdict(
     if down_count + votes.count("degraded") >= quorum:
         return "degraded"
     if len(votes) < quorum:
-        # With fewer regions than the quorum, the monitor can't be down. Accept up or unknown.
+        # There are too few regions to reach the quorum, so the monitor can't be down. The test
+        # accepts both `up` and `unknown`.
         return "up" if interpretation is Interpretation.EARLY else "unknown"
 
     if down_count + without_data < quorum:
         return "up"
-    # After a monitor is resumed, history may show it as paused until its first checks arrive.
+    # A resumed monitor may still appear paused (`none`) until its first results arrive.
     return "none" if "none" in votes and interpretation is Interpretation.EARLY else "unknown"

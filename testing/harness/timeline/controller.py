@@ -1,4 +1,4 @@
-"""Stops, starts and changes an installation during a round, and logs each action."""
+"""Restarts and reconfigures the control plane and agents during a test round. Logs each action."""
 
 import time
 from collections.abc import Iterator
@@ -61,7 +61,7 @@ class InstallationController:
         self.log_action(start, f"an agent is added in {region}, with the settings {settings}")
 
     def replace_agent(self, region: str, transport: str, drains: bool) -> None:
-        """Starts the new agent before stopping the old one, so that no check is missed."""
+        """Replaces a region's agent. The new agent starts first, so that no check is missed."""
         start = time.time()
         old_agent = self.agents[region]
         installation = self.installation
@@ -87,7 +87,10 @@ class InstallationController:
         )
 
     def rotate_keys(self, region: str) -> None:
-        """Rotates one agent's key, and every control plane key except the session key."""
+        """Rotates the key of the region's agent.
+
+        Also rotates all control plane keys except `session`.
+        """
         start = time.time()
         kinds = ("link", "assignment", "wrapping")
         for kind in kinds:

@@ -15,11 +15,12 @@ from harness.programs import Config
 from .controller import InstallationController
 
 InstallationEvent = Callable[[InstallationController, Random], None]
-# Downtimes are chosen at random from these ranges. A short downtime is well below a monitor's
-# `stale_after` setting, and a long downtime can contain a whole outage.
+# Each downtime gets a random length from one of these ranges. A short downtime is too brief to make
+# a monitor's data stale. A long downtime can contain a whole outage.
 SHORT_DOWNTIME_SECONDS = (0.0, 3.0)
 LONG_DOWNTIME_SECONDS = (22.0, 28.0)
-# An agent is considered offline after 30 seconds.
+# The control plane marks an agent as offline after 30 seconds. This range of agent downtimes covers
+# both sides of that limit.
 NEAR_OFFLINE_TIMEOUT_SECONDS = (24.0, 40.0)
 
 
@@ -93,8 +94,8 @@ EVENTS: Mapping[str, InstallationEvent] = {
     "control-plane-killed": partial(restart_control_plane, is_long=True, kill=True),
     "everything-stopped": restart_everything,
 }
-# Rounds with these events don't edit heartbeat monitors, because the test can't predict the result
-# of an edit combined with a lost ping.
+# These events stop the control plane, so heartbeat pings get lost. The test doesn't edit heartbeat
+# monitors during such a round, because it couldn't predict the outcome.
 CONTROL_PLANE_DOWNTIME_EVENTS = {
     name for name in EVENTS if name.startswith(("control-plane", "everything"))
 }

@@ -27,7 +27,7 @@ def expected_verdicts(
         if at < created_at or not log.settings_at(at, interpretation).enabled:
             return "none"
         period_index = bisect_right(period_starts, at) - 1
-        # History starts at the first ping or the first missed deadline.
+        # Before the first ping, the monitor has no history (`none`) unless it misses its deadline.
         on_time_state: State = "up" if period_index > 0 else "none"
         for downtime, grace_period in zip(installation.downtimes, grace_periods):
             if grace_period.contains(at) and period_starts[period_index] < downtime.end:
@@ -48,8 +48,8 @@ def expected_verdicts(
 def next_ping_deadline(log: MonitorLog, pinged_at: float, interpretation: Interpretation) -> float:
     """Returns the deadline for the next ping, including the grace period.
 
-    Editing the interval moves a pending deadline. A shorter interval never moves it earlier than
-    one new interval after the edit.
+    If the monitor's interval is edited, the pending deadline moves too. When the interval gets
+    shorter, the job still has at least one new interval after the edit, unless it was due sooner.
     """
     due_at = pinged_at + log.settings_at(pinged_at, interpretation).interval
     for revision in log.revisions[1:]:
@@ -63,10 +63,11 @@ def next_ping_deadline(log: MonitorLog, pinged_at: float, interpretation: Interp
 def downtime_grace_period(
     downtime: Span, ping_times: list[float], interpretation: Interpretation
 ) -> Span:
-    """Returns the period in which missed pings are ignored because the control plane was down.
+    """Returns the period in which the control plane ignores missed pings after its own downtime.
 
     With `Interpretation.EARLY`, the period ends at the next regular ping deadline. With
-    `Interpretation.LATE`, it ends one ping interval plus the grace period after the restart.
+    `Interpretation.LATE`, it ends later: at the restart time plus one ping interval plus the grace
+    period.
     """
     if interpretation is Interpretation.LATE:
         return Span(downtime.start, downtime.end + PING_INTERVAL_SECONDS + PING_GRACE_SECONDS)

@@ -11,9 +11,10 @@ from .limits import DEFAULT_STALE_INTERVALS, STALE_AFTER_SECONDS
 
 
 class Interpretation(Enum):
-    """Chooses the earliest or latest time for an uncertain event, such as an API call's effect.
+    """Selects the earliest or latest possible time of an event.
 
-    The expected results are computed for both choices, and any value between them is accepted.
+    Some times are uncertain. For example, an edit takes effect at some point during its API call.
+    The test computes the expected results for both extremes, and accepts any value between them.
     """
 
     EARLY = "early"
@@ -41,7 +42,7 @@ class MonitorSettings:
 
     @property
     def effective_stale_after(self) -> float:
-        """The time without a check after which a region has no data."""
+        """A region's data becomes stale after this many seconds without a check."""
         return self.stale_after or DEFAULT_STALE_INTERVALS * self.interval
 
 
@@ -53,7 +54,7 @@ class Revision:
 
 @dataclass(frozen=True)
 class Request:
-    """Records a check request that the target received, and the state that the target simulated."""
+    """A check request that the target received. `state` says how the target responded."""
 
     at: float
     region: str
@@ -62,7 +63,7 @@ class Request:
 
 @dataclass(frozen=True)
 class Fault:
-    """A period in which the target fails or is slow. If `regions` is `None`, all are affected."""
+    """A period in which the target fails or is slow. `regions=None` means all regions."""
 
     kind: str
     span: Span
@@ -74,7 +75,7 @@ class Fault:
 
 @dataclass(frozen=True)
 class Suppression:
-    """A maintenance window or silence. If `label` is `None`, it matches the monitor by name."""
+    """A maintenance window or a silence. It selects monitors by `label` if set, or else by name."""
 
     kind: Literal["maintenance", "silence"]
     span: Span
@@ -83,7 +84,7 @@ class Suppression:
 
 @dataclass(frozen=True)
 class LogEntry:
-    """An action that is printed when the test fails."""
+    """One action that the test performed. The entries are printed if the test fails."""
 
     span: Span
     text: str
@@ -118,9 +119,10 @@ class MonitorLog:
 class InstallationLog:
     """Records when the control plane and agents were stopped or changed during one test round."""
 
-    # Control plane downtimes, each from the stop signal until it is ready again.
+    # The periods in which the control plane was down. Each period starts at the stop signal, and
+    # ends when the control plane is ready again.
     downtimes: list[Span] = field(default_factory=list)
     agent_stops: list[tuple[str, Span]] = field(default_factory=list)
-    # The regions whose last agent was revoked.
+    # Maps a region to the time span in which the test revoked the region's last agent.
     revocations: dict[str, Span] = field(default_factory=dict)
     entries: list[LogEntry] = field(default_factory=list)

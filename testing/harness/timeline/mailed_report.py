@@ -15,12 +15,15 @@ from harness.spans import Span
 
 
 def enqueue(installation: Installation, name: str, span: Span) -> None:
-    """Queues a report email with SQL, because scheduled reports can only cover whole days."""
+    """Queues a report email by inserting it directly into the database.
+
+    A report schedule can't do this, because scheduled reports only cover whole days.
+    """
     recipient = f"{name}@example.com"
     installation.api.create("report-schedules", {"name": name, "to": [recipient]})
     url = str(installation.settings["database.url"])
     now = int(time.time() * 1000)
-    # As in UUIDv7, the first 48 bits of an ID are its timestamp.
+    # Build the ID like a UUIDv7: the first 48 bits hold the time in milliseconds.
     email_id = UUID(int=now << 80 | secrets.randbits(80))
     is_sqlite = url.startswith("sqlite://")
     id_literal = f"x'{email_id.hex}'" if is_sqlite else f"'{email_id}'"
@@ -41,7 +44,10 @@ def enqueue(installation: Installation, name: str, span: Span) -> None:
 
 
 def read_rows(installation: Installation, name: str, span: Span) -> dict[str, History] | None:
-    """Returns the rows of the CSV attachment by target, or `None` if the email hasn't arrived."""
+    """Reads the CSV attachment of the report email. Returns `None` if the email hasn't arrived.
+
+    The result maps each monitor's target to its row.
+    """
     for mail in list(installation.mailbox.emails):
         if f"{name}@" in mail["to"]:
             [table] = (

@@ -1,4 +1,4 @@
-"""Manages a monitor and its simulated target or cron job, and logs every action on them."""
+"""Manages one monitor, together with its simulated target or cron job. Logs every action."""
 
 import threading
 import time
@@ -62,7 +62,10 @@ class Monitor:
         )
 
     def edit(self, settings: MonitorSettings) -> None:
-        """Sends the fields that differ. The caller holds `installation.edit_lock`."""
+        """Updates the monitor, sending only the changed fields.
+
+        Hold `installation.edit_lock` first.
+        """
         old_fields = to_api_fields(self.settings, self.team)
         new_fields = to_api_fields(settings, self.team)
         changes = {
@@ -84,8 +87,8 @@ class Monitor:
         self.log.deleted = True
 
     def suppress(self, suppression: Suppression) -> None:
-        # A maintenance window can't start in the past, so postpone it if a busy machine has already
-        # missed the planned start.
+        # On a busy machine, the planned start may already have passed. A maintenance window can't
+        # start in the past, so postpone the start if necessary.
         earliest_start = time.time() + MIN_SUPPRESSION_LEAD_SECONDS
         label = suppression.label
         span = Span(
@@ -110,7 +113,10 @@ class Monitor:
         self.log.entries.append(LogEntry(span, f"{suppression.kind} for {matchers}"))
 
     def start_heartbeat_pings(self, first_ping_interval: float) -> None:
-        """Simulates a cron job that pings regularly, except during faults, and never retries."""
+        """Simulates a cron job that pings the monitor.
+
+        The job sends no pings during a fault. It never retries a failed ping.
+        """
         path = urlsplit(self.api.call("GET", f"monitors/{self.id}/heartbeat")["url"]).path
 
         def send_pings() -> None:
@@ -127,7 +133,11 @@ class Monitor:
         threading.Thread(target=send_pings, daemon=True).start()
 
     def retire(self) -> None:
-        """Pauses the monitor, and edits its settings to test that its history doesn't change."""
+        """Pauses the monitor at the end of its round.
+
+        Also changes the monitor's settings. Later checks verify that this leaves its history
+        unchanged.
+        """
         labels = {name: "retired" for name in self.settings.labels}
         retired_settings = replace(
             self.settings, name=f"{self.original_name}-retired", labels=labels, enabled=False

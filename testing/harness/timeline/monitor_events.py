@@ -1,7 +1,7 @@
 """Simulates user actions on a monitor before, during or after one of its outages.
 
-To add an event, write a function and add it to `EVENTS`. `Monitor` records each action, so that the
-ground truth accounts for it.
+To add an event, write a function and add it to `EVENTS`. `Monitor` records each action, so the
+expected results take the action into account.
 """
 
 from collections.abc import Callable, Mapping
@@ -24,7 +24,7 @@ PAUSE_SECONDS = (4.0, 9.0)
 
 @dataclass(frozen=True)
 class EventContext:
-    """Gives an event the monitor to change, and the outage that it is scheduled around."""
+    """The input to a monitor event. The event happens before, during or after `outage`."""
 
     monitor: Monitor
     outage: Span
@@ -100,7 +100,10 @@ def delete(context: EventContext) -> None:
 def suppress(
     context: EventContext, kind: Literal["maintenance", "silence"], label: str | None = None
 ) -> None:
-    """Suppresses alerts for the whole outage, or sometimes only for its first or second half."""
+    """Creates a maintenance window or silence.
+
+    It covers the whole outage, or one half at random.
+    """
     whole_outage = Span(
         context.outage.start - 2 * context.pace.time_scale,
         context.outage.end + 10 * context.pace.time_scale,

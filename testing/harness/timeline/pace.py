@@ -12,13 +12,14 @@ class Pace:
     """The timing of a run, in seconds."""
 
     interval: float
-    # The interval of the monitors that get short faults.
+    # The check interval for monitors whose targets fail only briefly.
     short_fault_interval: float
-    # Planned durations are written for `FAST_PACE`, and are multiplied by this factor.
+    # Test plans give their durations for `FAST_PACE`. This factor scales them to this pace.
     time_scale: float
     # If this is `None`, monitors use HyperVerge's default of three check intervals.
     stale_after: float | None
-    # The wait after a round's last outage, so that all regions see the recovery.
+    # After the last outage of a round, the test waits this long for all regions to see the
+    # recovery.
     cooldown: float
 
     def random_duration(self, rng: Random, seconds: tuple[float, float]) -> float:
@@ -32,7 +33,8 @@ FAST_PACE = Pace(
     stale_after=STALE_AFTER_SECONDS,
     cooldown=COOLDOWN_SECONDS,
 )
-# Uses the product's default interval, at which alert timing depends on confirmation checks.
+# This pace uses HyperVerge's default check interval. At that interval, confirmation checks
+# determine how soon an alert is sent.
 DEFAULT_PACE = Pace(
     interval=60, short_fault_interval=60, time_scale=15, stale_after=None, cooldown=150
 )

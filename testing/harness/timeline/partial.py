@@ -1,4 +1,4 @@
-"""Tests partial outages, in which a target fails only a fraction of its requests."""
+"""Tests for partial outages, in which only some of the requests to a target fail."""
 
 import time
 from collections.abc import Sequence
@@ -14,13 +14,15 @@ from .limits import POLL_INTERVAL_SECONDS
 from .log import Fault, InstallationLog, MonitorSettings
 from .monitor import Monitor
 
-# These failure rates are high enough to be detected reliably before the fault ends.
+# These rates are high enough that HyperVerge reliably detects the outage before it ends.
 FAILURE_RATES = (1 / 3, 0.5, 0.8)
 FAULT_SECONDS = 50.0
-# Failures are random, so history isn't checked this close to the fault's start or end.
+# Requests fail at random, so HyperVerge can't tell exactly when the fault starts or ends. The test
+# ignores the history within this margin of either end.
 FAULT_BOUNDARY_MARGIN_SECONDS = 12.0
-# Each of the three regions may have one check at each end of the queried period that only one of
-# the target and the control plane counts.
+# The target and the control plane may count slightly different numbers of checks. A check at the
+# very start or end of the period may be counted by only one of them. With three regions and two
+# ends, the counts can differ by six.
 CHECK_COUNT_TOLERANCE = 6
 
 
@@ -46,7 +48,10 @@ def start_outage(monitor: Monitor, rng: Random, start: float) -> PartialOutage:
 
 
 def verify_and_retire(outage: PartialOutage, log: InstallationLog, seconds: float) -> list[str]:
-    """Polls until the results are correct or `seconds` have passed, then retires the monitor."""
+    """Waits up to `seconds` for correct results, and then pauses the monitor.
+
+    Returns any problems.
+    """
     deadline = time.monotonic() + seconds
     while (problems := find_problems(outage, log)) and time.monotonic() < deadline:
         sleep(POLL_INTERVAL_SECONDS)
@@ -61,7 +66,8 @@ def find_problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
     monitor = outage.monitor
     span = outage.fault.span
     problems = []
-    # If an agent stopped, there may be too few checks to detect a failure rate.
+    # Skip these assertions if an agent was stopped or revoked. The remaining checks may be too few
+    # to reveal a partial outage.
     if not log.agent_stops and not log.revocations:
         inner_span = span.widened(-FAULT_BOUNDARY_MARGIN_SECONDS)
         if up_seconds := monitor.api.history(monitor.id, inner_span).seconds["up"]:
@@ -79,9 +85,9 @@ def find_problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
 def monitor_notifications(
     monitor_id: str, name: str, received_notifications: Sequence[Notification]
 ) -> list[tuple[float, str]]:
-    """Returns the arrival time and type of each notification about the monitor.
+    """Returns (arrival time, type) for each notification about the monitor.
 
-    The update that adds the monitor to a group is returned as `incident.opened`.
+    A monitor may first appear in an update about a group. That update counts as `incident.opened`.
     """
     matches = []
     seen_incidents: set[str] = set()
@@ -112,7 +118,8 @@ def check_failure_counts(monitor: Monitor, span: Span) -> list[str]:
     failed_count = sum(
         request.state == "down" for request in monitor.log.requests if span.contains(request.at)
     )
-    # The target's count includes confirmation checks, but history excludes them.
+    # History may show fewer failures than the target saw. The target also counts confirmation
+    # checks, and history doesn't.
     is_correct = (
         0 < checks["failed"] <= failed_count + CHECK_COUNT_TOLERANCE
         and abs(checks["total"] - 3 * span.length) <= span.length

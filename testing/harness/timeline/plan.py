@@ -29,11 +29,14 @@ FAULT_WEIGHTS = {"all-regions": 10, "quorum": 4, "below-quorum": 2, "slow": 2}
 QUORUM_CHOICES: Sequence[int | Literal["majority", "all"]] = ("majority",) * 6 + (2, "all")
 FIRST_FAULT_START_RANGE = (5.0, 13.0)
 FAULT_SECONDS = (8.0, 14.0)
-# Short faults end within the 5 s that the control plane waits to group alerts.
+# The control plane waits 5 s before it sends an alert, so that it can group alerts. A short fault
+# ends before that wait is over.
 SHORT_FAULT_SECONDS = (3.5, 4.5)
-# This exceeds `stale_after`, so that an incident can resolve even if an agent is offline.
+# The gap between faults is longer than `stale_after`. An offline agent's last result therefore
+# expires during the gap, and the incident can resolve.
 SECONDS_BETWEEN_FAULTS = (14.0, 17.0)
-# Short faults need a 1 s check interval. That doubles the load, so only a few monitors use it.
+# This fraction of monitors can get short faults. Those monitors need a 1 s check interval, which
+# doubles their load, so keep the fraction small.
 FAST_MONITOR_FRACTION = 0.15
 EARLIEST_INSTALLATION_EVENT_SECONDS = 8.0
 PING_OUTAGE_START_RANGE = (4.0, 16.0)
@@ -68,12 +71,18 @@ class RoundPlan:
     pace: Pace = FAST_PACE
 
     def rng(self, purpose: str) -> Random:
-        """Returns a separate random generator per purpose, so that thread order doesn't matter."""
+        """Returns a seeded random generator for `purpose`.
+
+        Each purpose has its own generator, so thread scheduling can't change the random values.
+        """
         return Random(f"{self.seed} {self.number} {purpose}")
 
 
 class LocalOutageBudget:
-    """Limits region-specific outages, so that the control plane doesn't blame an agent for them."""
+    """Limits the number of outages that affect only some regions.
+
+    With too many such outages in one region, the control plane would consider its agent faulty.
+    """
 
     def __init__(self, has_fourth_region: bool) -> None:
         self._max_local_regions = 2 if has_fourth_region else 1
@@ -98,7 +107,7 @@ def generate_rounds(
     monitor_events: Sequence[str],
     pace: Pace = FAST_PACE,
 ) -> list[RoundPlan]:
-    """Plans the rounds, using every installation event once before repeating any."""
+    """Plans the test rounds. No installation event repeats until all of them have been used."""
     event_order = Random(seed).sample(installation_events, len(installation_events))
     round_count = ceil(outages / OUTAGES_PER_ROUND)
     rounds = []
@@ -118,7 +127,8 @@ def generate_rounds(
         monitors += random_heartbeat_plans(
             rng, f"r{number}", has_edits=event not in CONTROL_PLANE_DOWNTIME_EVENTS
         )
-        # Start early enough that a long event ends at about the same time as the last fault.
+        # Limit how late the event can start. Even a long event then ends at about the same time as
+        # the last fault.
         event_at = EARLIEST_INSTALLATION_EVENT_SECONDS + rng.uniform(
             0, SECONDS_BETWEEN_FAULTS[1] * (per_monitor - 1)
         )
@@ -211,7 +221,7 @@ def random_heartbeat_plans(rng: Random, prefix: str, has_edits: bool) -> list[Mo
 
     stop_time = rng.uniform(*PING_OUTAGE_START_RANGE)
     ping_outage = Span(stop_time, stop_time + PING_OUTAGE_SECONDS)
-    # Edit the monitor just after the stopped job has missed its deadline.
+    # Edit the monitor just after the simulated cron job has missed its deadline.
     edit_at = stop_time + PING_INTERVAL_SECONDS + PING_GRACE_SECONDS + 1
     edited_heartbeat_plans = [
         MonitorPlan(

@@ -29,7 +29,7 @@ from .monitor import WARM_UP_CHECK_COUNT, Monitor
 from .plan import MonitorPlan, RoundPlan
 from .truth import GroundTruth
 
-# Time to prepare events, such as maintenance windows, before the round starts.
+# Time reserved before the round starts, for preparing events such as maintenance windows.
 SETUP_SECONDS_PER_MONITOR = 0.05
 
 
@@ -75,7 +75,8 @@ class Round:
             warm_up_timeout,
         )
 
-        # Create heartbeat monitors last, so that the round starts before their first deadline.
+        # Create heartbeat monitors last. Otherwise, they could miss their first ping deadline
+        # before the round even starts.
         self.create_monitors([plan for plan in self.plan.monitors if plan.settings.is_job])
         self.publish_pages()
         start = time.time() + SETUP_SECONDS_PER_MONITOR * len(self.monitors)
@@ -115,8 +116,8 @@ class Round:
     def publish_pages(self) -> None:
         """Publishes status pages that cover all monitors.
 
-        Deleting a monitor changes its page's headline, so monitors that will be deleted go on a
-        second page, together with one healthy monitor.
+        Deleting a monitor changes the headline of its status page. Monitors that the round will
+        delete therefore go on a second page. That page also shows one healthy monitor.
         """
         healthy_monitor = next(
             monitor for monitor, plan in self.monitors.items() if not plan.faults
@@ -144,7 +145,10 @@ class Round:
             self.page_ids.append(self.api.create("status-pages", body))
 
     def prepare(self, start: float) -> list[tuple[float, Callable[[], None]]]:
-        """Schedules the faults, starts the pings, and returns the (time, action) pairs to run."""
+        """Schedules the faults and starts the heartbeat pings.
+
+        Returns (time, action) pairs to run.
+        """
         installation_event = functools.partial(
             installation_events.EVENTS[self.plan.event],
             self.controller,
@@ -172,7 +176,10 @@ class Round:
         return actions
 
     def verify_and_retire(self, seconds: float) -> None:
-        """Polls for up to `seconds` until the results are correct, then retires the monitors."""
+        """Waits up to `seconds` for HyperVerge to report correct results.
+
+        Then pauses the monitors.
+        """
         self.poll_until_correct(list(self.monitors), seconds)
         if self.partial_outage:
             sleep_until(self.partial_outage.fault.span.end)
@@ -186,7 +193,10 @@ class Round:
             monitor.retire()
 
     def recheck(self, seconds: float) -> None:
-        """Checks that correct results stay correct, and that history no longer changes."""
+        """Verifies a finished round again.
+
+        Its results must still be correct, and its history unchanged.
+        """
         passing_monitors = [
             monitor for monitor, comparison in self.comparisons.items() if not comparison.problems
         ]

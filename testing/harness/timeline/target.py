@@ -13,7 +13,10 @@ from .log import MonitorLog, Request
 
 
 def target_handler(log: MonitorLog) -> Handler:
-    """Returns a handler that simulates the faults in `log`, and records each request there."""
+    """Returns the HTTP handler for a monitor's target.
+
+    The handler simulates the faults in `log.faults`, and records each request in `log.requests`.
+    """
     rng = Random(0)
 
     async def handle(headers: Mapping[str, str], _body: bytes) -> int:

@@ -1,4 +1,4 @@
-"""Tests how the timeline test computes its expected results from the targets' request logs."""
+"""Unit tests for the code that computes the timeline test's expected results."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -17,7 +17,10 @@ HEARTBEAT_SETTINGS = replace(SETTINGS, is_job=True, interval=12)
 
 
 def log_from_pattern(settings: MonitorSettings = SETTINGS, **regions: str) -> MonitorLog:
-    """Builds a log from one character per second: `.` up, `s` slow, `x` down, space no check."""
+    """Builds a request log from one pattern string per region.
+
+    Each character is one second: `.` is up, `s` is slow, `x` is down, and a space is no check.
+    """
     requests = [
         Request(second, region, STATE_BY_SYMBOL[symbol])
         for region, pattern in regions.items()

@@ -10,20 +10,21 @@ from . import check_truth, job_truth
 from .limits import HEARTBEAT_TOLERANCE_STEP_SECONDS, TOLERANCE_INTERVALS
 from .log import InstallationLog, Interpretation, MonitorLog
 
-# The time that a result may need to reach the control plane and open an incident.
+# A check result may take this long to reach the control plane and open an incident.
 RESULT_DELIVERY_SECONDS = 3.0
 
 
 @dataclass(frozen=True)
 class Outage:
-    """A period in which the monitor was down according to at least one `Interpretation`."""
+    """A period in which the monitor may have been down. `length` gives its possible durations."""
 
     span: Span
     length: Bounds
     # Whether the outage lasted long enough that an incident must have opened.
     requires_incident: bool
-    # Whether the outage has a single start and end, which its incident must match. False if the
-    # verdict becomes `unknown`, or the quorum is lost while the target is still failing.
+    # Whether the outage has one clear start and one clear end. If so, its incident must match those
+    # times. The end is unclear if the verdict becomes `unknown`, or if the quorum is lost while the
+    # target is still failing.
     has_clear_bounds: bool
 
 
@@ -58,7 +59,10 @@ class GroundTruth:
         self.outages = self.find_outages()
 
     def sections(self) -> list[Span]:
-        """Splits the round into one period per fault, so that timing errors can't cancel out."""
+        """Splits the round into one period per fault.
+
+        The test compares each period separately. Otherwise, errors in two faults could cancel out.
+        """
         return split_span(
             self.span,
             (
@@ -92,7 +96,10 @@ class GroundTruth:
         ]
 
     def suppression_states_during(self, span: Span) -> set[bool]:
-        """Returns the values of `is_suppressed` during `span`: `{True}`, `{False}` or both."""
+        """Returns whether alerts were suppressed during `span`.
+
+        The result is `{True}` for always, `{False}` for never, and `{True, False}` for sometimes.
+        """
         return {
             self.is_suppressed(segment.start, interpretation, ("maintenance", "silence"))
             for interpretation in Interpretation
@@ -148,8 +155,8 @@ class GroundTruth:
         if all(track.at(outage.end) == "none" for track in self.verdicts):
             return True
 
-        # If one region has no data, the monitor stays `unknown` until every other region has
-        # recovered.
+        # Give the monitor one more interval to become `up`. If one region has no data, the monitor
+        # stays `unknown` until every other region has recovered.
         track_end_times = [
             (track, segment.end)
             for track in self.verdicts
@@ -157,8 +164,8 @@ class GroundTruth:
         ]
         track_end_times += [(track, outage.end) for track in self.verdicts]
         is_up_soon = all(track.at(end + self.interval) == "up" for track, end in track_end_times)
-        # Lowering the quorum while regions recover can restart the outage. The recovery was never
-        # confirmed, so both periods belong to the same incident.
+        # The end is also unclear if the monitor goes down again right away. This can happen when an
+        # edit lowers the quorum during the recovery. Both periods then belong to the same incident.
         following_interval = Span(outage.end, outage.end + self.interval)
         fails_again = any(track.spans("down", following_interval) for track in self.verdicts)
         return (
@@ -168,7 +175,7 @@ class GroundTruth:
         )
 
     def results_may_be_lost(self, outage: Span) -> bool:
-        """Whether the monitor may have been deleted before the results of the outage arrived."""
+        """Returns whether the monitor may have been deleted before its results arrived."""
         deleted_at = self.log.revisions[-1].api_call.end
         notification_deadline = min(
             outage.end + self.tolerance + RESULT_DELIVERY_SECONDS, deleted_at

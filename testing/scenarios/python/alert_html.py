@@ -1,4 +1,7 @@
-"""Prints the HTML body of the checkout alert that the demo saved under the given directory."""
+"""Prints the HTML body of the demo's alert email for the `checkout` monitor.
+
+The argument is the directory in which the demo saved its emails.
+"""
 
 import email
 import email.policy

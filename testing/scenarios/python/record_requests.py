@@ -22,7 +22,8 @@ from pathlib import Path
 from typing import Any
 
 ANY_STRING_PLACEHOLDER = "<string>"
-# Wording may change between versions, and credentials differ between runs.
+# The replay can't compare these fields exactly. They contain either wording that may change between
+# versions, or credentials that differ on every run.
 NONDETERMINISTIC_FIELDS = {
     "detail",
     "rule",
@@ -41,8 +42,9 @@ NONDETERMINISTIC_FIELDS = {
     "origin",
     "next_cursor",
 }
-# Matches generated IDs, ETags and times from the server's clock.
-# Requests use times in 2020 or 2998, which are compared exactly.
+# Matches values that differ on every run: generated IDs, ETags and the server's timestamps. It
+# doesn't match times in 2020 or 2998. Those times come from the requests, so they are compared
+# exactly.
 NONDETERMINISTIC_VALUE_PATTERN = re.compile(
     r"[0-9a-f]{8}-[0-9a-f]{4}-7|^(?!2020|2998)\d{4}-\d\d-\d\dT|^\"\d+\W\w+\"$"
 )
@@ -73,7 +75,7 @@ def send_request(port: int, request: str, headers: dict[str, str], body: object)
 
 
 def mask_nondeterministic_strings(value: object, field: str = "") -> object:
-    """Replaces the strings that a replay can't reproduce with a placeholder."""
+    """Replaces strings that differ between runs, such as IDs and timestamps, with a placeholder."""
     if isinstance(value, dict):
         return {name: mask_nondeterministic_strings(item, name) for name, item in value.items()}
     if isinstance(value, list):
@@ -111,9 +113,12 @@ def run_control_plane(bin_dir: Path, config: Path, roles: str) -> Iterator[None]
 
 @contextmanager
 def temporary_control_plane(bin_dir: Path) -> Iterator[int]:
-    """Runs only the API role on an empty database, and yields its port."""
+    """Starts a control plane with an empty database, and yields its port.
+
+    Only the API role runs.
+    """
     with tempfile.TemporaryDirectory() as directory, socket.socket() as smtp:
-        # A bound socket that doesn't listen refuses every connection, so no email is sent.
+        # This socket is the SMTP server's address. It never listens, so no email can be sent.
         smtp.bind(("127.0.0.1", 0))
         with socket.create_server(("127.0.0.1", 0)) as reservation:
             port = reservation.getsockname()[1]
@@ -127,8 +132,8 @@ def temporary_control_plane(bin_dir: Path) -> Iterator[int]:
             mail.smtp_url = "smtp://127.0.0.1:{smtp.getsockname()[1]}"
             log.level = "error"
         """)
-        # The first run, with all roles, generates the keys. Restart with only the API role, so that
-        # no background task changes the database.
+        # Start the control plane once with all roles, to generate its keys. Then restart it with
+        # only the API role, so that no background task can change the database.
         with run_control_plane(bin_dir, config, "api,gateway,scheduler"):
             wait_until_listening(port)
         with run_control_plane(bin_dir, config, "api"):

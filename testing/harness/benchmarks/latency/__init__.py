@@ -1,1 +1,1 @@
-"""Benchmarks slowdown detection on real response times, in which the slowdowns are labelled."""
+"""Benchmarks the slowdown detector on real response times with known slowdowns."""

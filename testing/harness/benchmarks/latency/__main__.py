@@ -46,9 +46,9 @@ def sum_scores(scores: Iterable[DetectionScore]) -> DetectionScore:
 def score_best_setting(
     training_scores: list[list[DetectionScore]], test_scores: list[list[DetectionScore]]
 ) -> DetectionScore:
-    """Scores the test set with the setting that has the best F1 score on the training set.
+    """Picks the best setting on the training set, and returns its score on the test set.
 
-    Both arguments are indexed by series, and then by setting.
+    The best setting has the highest F1 score. Both arguments are indexed as `[series][setting]`.
     """
     totals = [sum_scores(scores) for scores in zip(*training_scores, strict=True)]
     best_index = totals.index(
@@ -69,7 +69,10 @@ def cross_validate(scores_by_series: list[list[DetectionScore]]) -> DetectionSco
 def fixed_threshold_detections(
     series: Series, ratio: float, slow_streak: int, recovery_streak: int
 ) -> Iterator[int]:
-    """Yields the row of each detected slowdown. The threshold is `ratio` times the initial median."""
+    """Detects slowdowns with a fixed threshold, and yields the row number of each detection.
+
+    The threshold is `ratio` times the median response time of the training rows.
+    """
     limit = ratio * median(series.values[: series.first_scored_row])
     is_slow = False
     streak = 0

@@ -1,4 +1,7 @@
-"""Reads response times from CSV files with `time` (Unix seconds), `value` (ms) and `label`."""
+"""Reads response times from CSV files.
+
+The columns are `time` (Unix seconds), `value` (milliseconds) and `label`.
+"""
 
 import csv
 import gzip
@@ -13,7 +16,7 @@ DAY = 86_400
 
 @dataclass(frozen=True)
 class LabelledEvent:
-    """A labelled slowdown. A detection within `rows` is a true positive."""
+    """A known slowdown in the data set. A detection is correct if its row number is in `rows`."""
 
     rows: range
     counts_for_recall: bool
@@ -23,15 +26,15 @@ class LabelledEvent:
 class Series:
     times: list[int]
     values: list[float]
-    # The detector learns its baseline from the rows before this index, so they aren't scored.
+    # Scoring starts at this row. The detector uses the earlier rows to learn its baseline.
     first_scored_row: int
     events: list[LabelledEvent]
 
 
 def find_latency_increases(values: list[float], labels: list[bool]) -> Iterator[LabelledEvent]:
-    """Yields the labelled change points at which the median response time rises.
+    """Yields an event for each labelled row at which the median response time rises.
 
-    Only rises of at least 5% that last at least 8 rows count towards recall.
+    An event counts towards recall only if the rise is at least 5% and lasts at least 8 rows.
     """
     change_points = [0, *(row for row, label in enumerate(labels) if label and row), len(values)]
     for previous_change, row, next_change in zip(
@@ -58,14 +61,19 @@ class DataSet:
     interval: int
     training_days: int
     events: Callable[[list[float], list[bool]], Iterator[LabelledEvent]]
-    # The number of consecutive normal values after which the fixed threshold reports a recovery.
+    # The fixed-threshold detector reports a recovery after this many normal values in a row.
     recovery_streak: int
-    # Tuning tries every combination of threshold ratio and number of consecutive slow values.
+    # Candidate settings for the fixed-threshold detector. A slow streak is the number of slow
+    # values in a row that triggers a detection. The benchmark tries every combination.
     ratios: tuple[float, ...]
     slow_streaks: tuple[int, ...]
 
     def read(self, root: Path) -> Iterator[Series]:
-        """Yields one series per CSV file. Skips rows without a value, and mostly empty files."""
+        """Yields one series per CSV file.
+
+        Rows without a value are dropped. A file is skipped if at least half of its rows have no
+        value.
+        """
         for file in sorted((root / self.directory).glob("*.csv*")):
             data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
             lines = list(csv.DictReader(data.decode().splitlines()))

@@ -1,1 +1,1 @@
-"""Benchmarks the accuracy, speed and CPU cost of comparing response times between regions."""
+"""Benchmarks for the region comparison feature: its accuracy, speed and CPU cost."""

@@ -15,7 +15,7 @@ from harness.clock import sleep
 
 from . import consistency, quantiles, speed
 
-# The options for `--small`, which takes a few seconds with a debug build.
+# `--small` selects these options. A small run takes a few seconds with a debug build.
 SMALL_RUN_OPTIONS = {"compared": 2, "regions": 3, "days": 2, "interval": 120, "monitors": 0}
 
 

@@ -1,4 +1,7 @@
-"""Checks that history generation protects real data, and that the API reports generated events."""
+"""Consistency checks for generated history.
+
+The generator must not touch real data. The API must report the events that were generated.
+"""
 
 from dataclasses import replace
 
@@ -32,7 +35,8 @@ def assert_generation_rejected(
 def check_unlabelled_monitor_rejected(installation: Installation, plan: HistoryPlan) -> None:
     """Checks that history generation fails if a monitor lacks the `past: generated` label.
 
-    That monitor is last in the plan, to show that no results are written for the earlier monitors.
+    The unlabelled monitor comes last in the plan. Even so, the generator must write no results for
+    the monitors before it.
     """
     target = f"http://{installation.webhook}/"
     monitor = installation.api.create("monitors", {"name": "real", "target": target})
@@ -44,7 +48,10 @@ def check_unlabelled_monitor_rejected(installation: Installation, plan: HistoryP
 
 
 def check_outage(api: Api, monitor: MonitorPlan, checks: ChecksBySeries) -> None:
-    """Checks that the incident and history cover the period in which most regions were failing."""
+    """Checks the start and end of a generated outage, in both the incident and the history.
+
+    The outage is the period in which most regions were failing.
+    """
     start_times = []
     end_times = []
     for region in monitor.regions:

@@ -14,8 +14,8 @@ from harness.spans import Span
 MAX_RELATIVE_ERROR = 0.02
 PERCENTILES = (50, 95, 99)
 QUARTER_DAY_SECONDS = 6 * HOUR
-# The small counts make each point cover six hours or more, so that the API reads stored summaries
-# instead of individual results.
+# How many points to request for a chart. With the smaller counts, each point covers six hours or
+# more. The API then reads stored summaries instead of individual results.
 CHART_POINT_COUNTS = (4, 12, 100)
 SECONDS_PER_UNIT = {"s": 1, "m": 60, "h": HOUR, "d": DAY}
 
@@ -27,7 +27,10 @@ class QuantileError:
 
 
 def query_ranges(history_span: Span) -> dict[str, list[Span]]:
-    """Returns time ranges that cover old (compacted) results, recent results, and a mix of both."""
+    """Returns the time ranges to query.
+
+    Some ranges cover old, compacted results. Others cover recent results, or both kinds.
+    """
     first_boundary = (
         history_span.start // QUARTER_DAY_SECONDS * QUARTER_DAY_SECONDS + QUARTER_DAY_SECONDS
     )
@@ -51,7 +54,10 @@ def query_ranges(history_span: Span) -> dict[str, list[Span]]:
 def quantile_errors(
     reported_stats: Mapping[str, Any], series: list[GeneratedCheck], span: Span, context: str
 ) -> Iterator[QuantileError]:
-    """Yields the relative error of each reported percentile, using the nearest-rank method."""
+    """Compares each reported percentile with the exact value, and yields the relative error.
+
+    The exact value is computed with the nearest-rank method.
+    """
     start_index, end_index = (
         bisect_left(series, at, key=lambda check: check.at) for at in (span.start, span.end)
     )

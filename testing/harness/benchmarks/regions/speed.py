@@ -1,4 +1,4 @@
-"""Measures the region comparison's load time, and the CPU cost of learning latency baselines."""
+"""Measures how fast the region comparison loads, and how much CPU baseline learning uses."""
 
 import time
 from statistics import median
@@ -53,7 +53,7 @@ def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
     """Times `GET /region-comparison`. Each load uses a new time range, to avoid cache hits."""
 
     def fetch_pages(max_pages: float) -> tuple[float, int, int]:
-        """Returns the elapsed seconds, the page count, and the monitor-region pairs with data."""
+        """Returns (elapsed seconds, number of pages, number of table cells with data)."""
         query = {"from": format_timestamp(time.time() - days * DAY)}
         started_at = time.monotonic()
         page_count = 0
@@ -90,7 +90,10 @@ def measure_page_load(api: Api, plan: HistoryPlan, days: int) -> bool:
 def measure_learning_overhead(
     with_learning: Installation, without_learning: Installation, seconds: int
 ) -> bool:
-    """Measures both installations at once, so that background load affects them equally."""
+    """Compares the control plane's CPU usage with and without baseline learning.
+
+    The two installations run at the same time, so that background load affects them equally.
+    """
 
     def read_cpu_and_result_counts() -> list[tuple[float, float]]:
         return [

@@ -77,7 +77,10 @@ def time_report(api: Api, query: str) -> float:
 
 
 def measure_report_times(options: argparse.Namespace, monitor_count: int) -> list[float]:
-    """Returns the median report time in seconds for a completed month and for the current month."""
+    """Times two reports: one for a completed month, and one for the current month.
+
+    Returns the median duration of each in seconds.
+    """
     regions = REGIONS[: options.regions]
     medians = []
     plan = build_history_plan(monitor_count, regions, options.days + 2)
@@ -91,8 +94,8 @@ def measure_report_times(options: argparse.Namespace, monitor_count: int) -> lis
         checks = generate_history_with_checks(
             installation, replace(plan, monitors=plan.monitors[: options.generated])
         )
-        # The period starts and ends at midnight CET. That is the slow case, because the stored
-        # summaries are aligned to UTC.
+        # Start and end the report at midnight Central European Time. Stored summaries are aligned
+        # to UTC, so these boundaries are the slow case.
         now = int(time.time())
         end = (now - 7 * HOUR) // DAY * DAY - HOUR
         start = end - options.days * DAY
@@ -100,7 +103,8 @@ def measure_report_times(options: argparse.Namespace, monitor_count: int) -> lis
             installation.directory / "control-plane.db", [at // DAY for at in (start, end, now)]
         )
 
-        # No agent runs, so a scheduler would open an incident for every monitor.
+        # Start the control plane without its scheduler. No agent is running, so the scheduler would
+        # open an incident for every monitor.
         control_plane.start_and_wait("--roles", "api")
         api.log_in()
         for name, period_end in ("a month that is over", end), ("a month until now", now):

@@ -1,1 +1,1 @@
-"""Load-tests large installations with mass outages, bulk changes, failover and migration."""
+"""Load tests for large installations: mass outages, bulk changes, failover and migration."""

@@ -15,7 +15,7 @@ from .storm import is_steady_state, serve_nginx_targets, start_workload
 K6_SCRIPT = Path(__file__).parents[4] / "deploy" / "k6" / "api.js"
 MAX_P95_RESPONSE_MS = 50
 DURATION_METRIC = "http_req_duration"
-# The exit status of k6 after a complete run that missed a threshold.
+# k6 exits with this status if the run finished but missed a threshold.
 K6_THRESHOLD_MISSED_EXIT_CODE = 99
 
 

@@ -1,4 +1,4 @@
-"""Reads every GET endpoint in the OpenAPI document, for comparison across a migration."""
+"""Fetches every GET endpoint, so that responses can be compared before and after a migration."""
 
 import json
 import re
@@ -9,9 +9,11 @@ from urllib.parse import urlencode
 from harness.api import Api
 from harness.clock import format_timestamp, sleep
 
-# These endpoints report on the database itself, or redirect to an SSO provider.
+# Don't compare these endpoints. `capacity` describes the database itself, and the other two are SSO
+# redirects.
 SKIPPED_PATHS = ("capacity", "auth/oidc/begin", "auth/oidc/callback")
-# Fields that depend on the request time, keyed by the last path segment that isn't an ID.
+# These response fields change with the time of the request, so the comparison ignores them. Each
+# key is the last segment of an endpoint's path, not counting IDs.
 TIME_DEPENDENT_FIELDS = {
     "api-tokens": {"used_at", "last_used_at"},
     "access": {"used_at", "last_used_at"},
@@ -54,7 +56,7 @@ def list_get_urls(api: Api, start: float, end: float) -> Iterator[str]:
 
 
 def fetch_normalised_response(api: Api, path: str) -> str:
-    """Returns the status and body as text, without the values that change between requests."""
+    """Returns the response status and body as text. Omits values that change on every request."""
     while (response := api.raw_request("GET", path))[0] == 429:
         sleep(1)
     status = response[0]

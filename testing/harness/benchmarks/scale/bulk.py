@@ -1,4 +1,7 @@
-"""Checks that bulk apply and prune scale linearly, and don't block heartbeat pings."""
+"""Benchmarks applying and pruning many monitors at once.
+
+The time must grow linearly with the number of monitors. Heartbeat pings must not be blocked.
+"""
 
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass

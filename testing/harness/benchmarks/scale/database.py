@@ -1,4 +1,4 @@
-"""Queries an installation's database directly, for totals that the API doesn't provide."""
+"""Reads totals directly from an installation's database, because the API doesn't provide them."""
 
 import sqlite3
 from contextlib import closing

@@ -1,7 +1,7 @@
-"""Kills replicas and the PostgreSQL primary during outages, and checks for lost or duplicate data.
+"""Tests that no data is lost or duplicated when servers crash during an outage.
 
-It reuses `harness.timeline`, which compares history, incidents, notifications, reports and SLOs
-with the outages that the test injected.
+The test kills control plane replicas and the PostgreSQL primary while targets are failing. It then
+uses `harness.timeline` to verify the history, incidents, notifications, reports and SLOs.
 """
 
 import time
@@ -69,7 +69,8 @@ def inject_failures(
     }
     for event in range(event_count):
         start_random_outages(test_round, rng)
-        # Agents send results once a second, so jitter spreads the kills across that cycle.
+        # Agents send their results once a second. Add a random delay, so that the kills hit
+        # different moments within that second.
         sleep_until(start + (event + rng.random()) * SECONDS_BETWEEN_KILLS)
         started_at = time.time()
         if event in failover_steps:
@@ -109,8 +110,8 @@ def inject_failures(
 def wait_for_backlog(test_round: Round) -> None:
     """Waits until the control plane has stored all results and updated the uptime history.
 
-    This polls the database, because repeatedly verifying every monitor through the API would stall
-    the target servers, which run in this process.
+    This function polls the database instead of the API. Polling every monitor through the API would
+    keep this process busy, and stall the target servers that it runs.
     """
     end = int(test_round.span.end * 1000)
     backlog_sql = f"""SELECT (SELECT count(*) FROM agents WHERE complete_through < {end})
@@ -146,7 +147,8 @@ def compare_with_injected_outages(test_round: Round) -> Iterator[str]:
     print(f"{fault_count} outages, {len(test_round.installation.notifications)} notifications")
     print(f"the largest error of a down time is {error:.2f} intervals", flush=True)
 
-    # The comparison skips outages whose start or end no agent saw, so require that there are none.
+    # The agents must have seen the start and end of every outage. Otherwise, the comparison would
+    # silently skip that outage.
     if observed_outages != fault_count:
         yield (
             f"the agents see each of the {fault_count} outages from beginning to end, "
@@ -164,8 +166,8 @@ def compare_with_injected_outages(test_round: Round) -> Iterator[str]:
 def find_missed_goals(test_round: Round) -> list[str]:
     installation = test_round.installation
     missed_goals = list(compare_with_injected_outages(test_round))
-    # A killed replica still holds the leases on its deliveries. Wait for the leases to expire, so
-    # that another replica can retry the deliveries.
+    # A killed replica may still hold leases on notifications that it was sending. Another replica
+    # can only retry those notifications after the leases expire, so wait for the retries.
     with suppress(HarnessError):
         wait_for(
             "the deliveries",

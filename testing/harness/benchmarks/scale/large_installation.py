@@ -25,7 +25,10 @@ def large_installation(
 def start_replicas(
     installation: Installation, count: int, settings: Config | None = None
 ) -> list[ControlPlane]:
-    """Scales to `count` control planes and returns them. All addresses are advertised to agents."""
+    """Adds replicas until there are `count` control planes, and returns all of them.
+
+    Each control plane tells the agents the addresses of all replicas.
+    """
     replica_addresses = [free_address(installation.host) for _ in range(count - 1)]
     shared_settings = {
         "server.public_url": f"http://{installation.address}",

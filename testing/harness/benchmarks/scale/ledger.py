@@ -1,4 +1,7 @@
-"""Reconciles stored results and deliveries with the agent, target and webhook logs."""
+"""Finds lost or duplicate results and notifications.
+
+It compares the database with the logs of the agents, the targets and the webhook receiver.
+"""
 
 import json
 from collections import Counter
@@ -15,7 +18,8 @@ RowCounts = Counter[tuple[str, ...]]
 
 ACKNOWLEDGED_LOG_MESSAGE = "batch acknowledged"
 CHECKS_JOIN_SQL = "checks c JOIN series s ON s.id = c.series JOIN regions r ON r.id = s.region_id"
-# Selects only scheduled checks, because agents don't log confirmation checks.
+# Agents log only scheduled checks, not confirmation checks. This query selects the same checks, so
+# that the database can be compared with the agent logs.
 SCHEDULED_CHECKS_SQL = (
     f"SELECT s.monitor_id, r.name, c.revision, c.slot FROM {CHECKS_JOIN_SQL} "
     "WHERE c.burst_index = 0"
@@ -36,7 +40,7 @@ def enable_acknowledgement_logging(agent: Program) -> None:
 
 
 def agent_log_entries(installation: Installation, message: str) -> Iterator[tuple[str, Any]]:
-    """Yields the region and parsed entry for each agent log line with this message."""
+    """Searches the agent logs for `message`. Yields (region, parsed log entry) for each match."""
     for region, agent in installation.agents.items():
         with agent.log.open() as lines:
             yield from (
@@ -64,7 +68,10 @@ def report_violations(goal: str, violations: Collection[object]) -> Iterator[str
 
 
 def compare_results(installation: Installation, monitors: Iterable[Monitor]) -> Iterator[str]:
-    """Yields the missed goals. Call this after the agents have sent all results and stopped."""
+    """Compares the stored results with the agent and target logs. Yields each missed goal.
+
+    Call this function only after the agents have sent all their results and stopped.
+    """
     acknowledged_counts = acknowledged_results(installation)
     slots = Counter(query_rows(installation, SCHEDULED_CHECKS_SQL))
     stored_outcomes = Counter(query_rows(installation, CHECK_OUTCOMES_SQL))

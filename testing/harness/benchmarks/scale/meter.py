@@ -29,7 +29,7 @@ class PhaseStats:
     slowest_request_seconds: float
     first_page_seconds: float
     bytes_per_second: float
-    # The furthest that stored check results fell behind real time during the phase.
+    # The longest delay during this phase between running a check and storing its result.
     lag_seconds: float
 
 
@@ -46,7 +46,7 @@ class PhaseMeter:
         return [peak_memory_megabytes(replica) for replica in self.replicas]
 
     def cpu_seconds(self) -> list[float]:
-        """Returns the CPU time of each replica, followed by that of PostgreSQL."""
+        """Returns CPU times in seconds: one per replica, and then one for PostgreSQL."""
         replica_seconds = [replica.cpu_seconds() for replica in self.replicas]
         return [
             *replica_seconds,
@@ -54,7 +54,10 @@ class PhaseMeter:
         ]
 
     def lag_seconds(self) -> float:
-        """Returns how many seconds the slowest agent's stored results are behind real time."""
+        """Returns the delay in storing results, in seconds.
+
+        Agents differ, so this uses the worst one.
+        """
         return time.time() - query_int(self.installation, INGESTED_UNTIL_SQL) / 1000
 
     def poll_dashboard(self) -> None:
@@ -85,7 +88,8 @@ class PhaseMeter:
     ) -> PhaseStats:
         """Measures resource usage for `seconds`, or until the `until` callback returns true.
 
-        With `simulate_user`, it also times the requests that an open console would send.
+        If `simulate_user` is true, this method also sends and times the web console's usual
+        requests.
         """
         cpu_before = self.cpu_seconds()
         started_at = time.monotonic()

@@ -27,7 +27,8 @@ from harness.limits import REGIONS, START_TIMEOUT
 from .api_snapshot import fetch_normalised_response, list_get_urls
 from .large_installation import large_installation
 
-# The other monitors get copies of this history, which is much faster than generating it.
+# Generate history for only this many monitors. The other monitors get a copy of that history,
+# because copying is much faster.
 GENERATED_MONITOR_COUNT = 4
 MIGRATION_TIMEOUT_SECONDS = 3_600
 
@@ -111,7 +112,10 @@ def file_sha256(file: Path) -> bytes:
 
 
 def check_works_after_migration(installation: Installation, ping_path: str) -> None:
-    """Checks that logins, pings and existing agents work, and that new rows get unused IDs."""
+    """Checks that the installation still works after the migration.
+
+    Logins, heartbeat pings and existing agents must work. New rows must not reuse existing IDs.
+    """
 
     async def respond_ok(_headers: object, _body: bytes) -> int:
         return 200
@@ -147,7 +151,7 @@ def check_works_after_migration(installation: Installation, ping_path: str) -> N
 def run(
     bin_dir: Path, postgres_url: str, monitor_count: int, interval: int, days: int
 ) -> list[str]:
-    """Returns a description of each API response that the migration changed."""
+    """Runs the migration benchmark. Returns one message for each API response that changed."""
     with (
         scratch_database(postgres_url) as url,
         large_installation(bin_dir, None, REGIONS) as installation,
@@ -157,7 +161,8 @@ def run(
         migrate_arguments = ("migrate-to", url)
         sqlite_settings = {"database.url": f"sqlite://{file}"}
         postgres_settings = {"database.url": url}
-        # Creates channels with secrets, which the migration must preserve.
+        # This call creates notification channels that contain secrets. The migration must preserve
+        # those secrets.
         AlertReceivers(installation)
 
         plan = build_history_plan(monitor_count, REGIONS, days)
@@ -182,7 +187,8 @@ def run(
             path: fetch_normalised_response(installation.api, path)
             for path in list_get_urls(installation.api, time.time() - days * DAY, time.time())
         }
-        # Kill the process so that the latest rows exist only in SQLite's write-ahead log.
+        # Kill the control plane instead of stopping it cleanly. The latest rows then exist only in
+        # SQLite's write-ahead log, and the migration must still copy them.
         control_plane.stop(kill=True)
 
         source_digest = file_sha256(file)

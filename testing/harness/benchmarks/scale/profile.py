@@ -1,4 +1,4 @@
-"""Aggregates the control planes' transaction logs by call site and by SQL statement."""
+"""Summarises where the control plane spends its database time, by call site and SQL statement."""
 
 import json
 import re
@@ -10,7 +10,8 @@ from pathlib import Path
 PROFILE_LOG_LEVEL = "info,transactions=trace"
 MAX_TABLE_ROWS = 24
 MAX_SQL_CHARS = 150
-# Many statements start with this CTE, so strip it before truncating them for display.
+# Many SQL statements start with this `WITH` clause. The report removes the clause, because
+# truncated statements would otherwise all look the same.
 COMMON_CTE_PATTERN = re.compile(r"WITH listed AS .*?(jsonb?_each\(\$\d+\)\)| AS r\(.*?\)\)) ")
 
 

@@ -114,7 +114,8 @@ def run_prometheus_stack(
             stack.callback(process.kill)
             pids.append(process.pid)
         wait_for("the peer", lambda: all(map(is_listening, commands)), START_TIMEOUT)
-        # This is how Linux encodes a process's CPU clock ID. See clock_getcpuclockid(3).
+        # `~pid << 3 | 2` is the Linux clock ID for a process's CPU time. See
+        # clock_getcpuclockid(3).
         yield lambda: sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
@@ -125,7 +126,7 @@ def measure_cpu_usage(
     notifications: list[bytes],
     interval: int,
 ) -> list[float]:
-    """Returns the CPU cores used in the steady state and during the outage."""
+    """Returns the average number of CPU cores in use: first before the outage, then during it."""
 
     def measure_cores(seconds: float) -> float:
         cpu_before = read_cpu_seconds()

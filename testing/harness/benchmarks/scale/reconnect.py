@@ -24,12 +24,12 @@ from .usage import peak_memory_megabytes, server_cpu_seconds
 MAX_RECOVERY_SECONDS = 30.0
 REGION_COUNT = 10
 STARTUP_CONCURRENCY = 8
-# In production, agents run on other hosts. A low priority and a RAM disk keep them from competing
-# with the control plane here.
+# In production, agents don't share a host with the control plane. Here they do, so they run at low
+# priority and keep their state on a RAM disk.
 AGENT_NICENESS = 19
 AGENT_STATE_ROOT = "/dev/shm"
 MONITORS_PER_AGENT = 7
-# Long enough for the agents to reach their maximum reconnect backoff.
+# The control plane stays down this long, so that the agents reach their longest retry delay.
 DOWNTIME_SECONDS = 60.0
 POLL_INTERVAL_SECONDS = 1.0
 POLLS_PER_PROGRESS_LINE = 5
@@ -38,7 +38,8 @@ CONNECTED_AGENTS_SQL = (
     "SELECT count(*) FROM agents WHERE lost_at IS NULL AND last_heartbeat_at > {since_ms}"
 )
 AGENTS_WITH_MONITORS_SQL = "SELECT count(DISTINCT agent_id) FROM assignments WHERE ended_at IS NULL"
-# Counts agents that have accepted their latest assignments, once all monitors are assigned.
+# Counts the agents that have accepted their latest monitor assignments. The count is 0 until every
+# monitor is assigned in every region.
 UP_TO_DATE_AGENTS_SQL = """SELECT count(*) FROM agents a JOIN assignment_sets s ON s.agent_id = a.id WHERE a.accepted_version >= s.version
     AND (SELECT count(*) FROM assignments WHERE ended_at IS NULL)
         = (SELECT count(*) FROM monitors) * (SELECT count(*) FROM regions)"""
@@ -64,7 +65,7 @@ def start_agents(installation: Installation, state_root: Path, count: int) -> No
         agent.enrol(tokens[index % len(tokens)])
         agent.start()
 
-    # A process inherits the niceness of the thread that starts it.
+    # Lower the priority of the pool's threads. Each agent process inherits that priority.
     with ThreadPoolExecutor(
         STARTUP_CONCURRENCY, initializer=os.nice, initargs=(AGENT_NICENESS,)
     ) as pool:
@@ -74,9 +75,9 @@ def start_agents(installation: Installation, state_root: Path, count: int) -> No
 def measure_time_to_stages(
     installation: Installation, stages: Mapping[str, str], since: float
 ) -> dict[str, float]:
-    """Returns the seconds until all agents reached each stage, or infinity on timeout.
+    """Measures how many seconds the agents need to reach each stage. A timeout gives infinity.
 
-    `stages` maps each stage's name to a query that counts the agents that have reached it.
+    `stages` maps a stage name to an SQL query. The query counts the agents that reached the stage.
     """
     seconds_by_stage = dict.fromkeys(stages, inf)
     for poll in count_up(1):
@@ -137,7 +138,8 @@ def run(bin_dir: Path, postgres_url: str | None, agent_count: int, interval: int
 
         start_agents(installation, Path(state_root), agent_count)
         wait_for_stage(installation, "have started", CONNECTED_AGENTS_SQL.format(since_ms=0))
-        # Monitors are assigned by hash, so keep adding more until every agent has one.
+        # Monitors are assigned to agents by hash, so an agent may get none. Keep adding monitors
+        # until every agent has at least one.
         for per_agent in MONITORS_PER_AGENT, 1, 1, 2, 4:
             add_monitors(per_agent)
             wait_for_stage(installation, "have their first assignments", UP_TO_DATE_AGENTS_SQL)

@@ -1,4 +1,7 @@
-"""Measures a mass outage: half of the monitors fail, an unrelated monitor fails, and all recover."""
+"""Benchmarks a mass outage.
+
+First, half of the monitors fail. Then an unrelated monitor fails. Finally, all monitors recover.
+"""
 
 import subprocess
 from collections.abc import Iterator
@@ -19,22 +22,23 @@ from .profile import PROFILE_LOG_LEVEL, TransactionProfile
 TARGET_HOST_COUNT = 200
 MAX_MONITORS_FOR_STRICT_GOALS = 10_000
 APPLY_BATCH_SIZE = 500
-# Monitors that join an alert group late are notified a minute after the first alert.
+# Some monitors join an alert group after its first alert. The control plane reports those monitors
+# a minute after that alert.
 ALERT_GROUP_SETTLE_SECONDS = 60
 WARM_UP_SECONDS = 15
-# Long enough to include the background tasks that run once a minute.
+# Some background tasks run once a minute. The measurement must be long enough to include them.
 MEASUREMENT_SECONDS = 60
 UNKNOWN_MONITORS_PATH = "monitors?state=unknown&limit=1"
 DOWN_MONITORS_SQL = "SELECT count(*) FROM monitor_states WHERE verdict = 'down'"
-# The control plane treats a check result as late if it arrives more than this long after the check.
+# A check result is late if it takes longer than this to reach the control plane.
 MAX_INGESTION_LAG_SECONDS = 30
 
 
 @contextmanager
 def serve_nginx_targets(installation: Installation) -> Iterator[list[str]]:
-    """Runs nginx, and yields the addresses that it listens on.
+    """Runs nginx as the target of the monitors, and yields its addresses.
 
-    `/NAME/` returns HTTP 503 while a file called NAME exists in the installation's directory.
+    To make `/NAME/` return HTTP 503, create a file called NAME in the installation's directory.
     """
     addresses = [
         free_address(next(installation.target_hosts)) for _ in range(TARGET_HOST_COUNT + 2)
@@ -61,7 +65,10 @@ def serve_nginx_targets(installation: Installation) -> Iterator[list[str]]:
 def start_workload(
     installation: Installation, addresses: list[str], count: int, interval: int
 ) -> list[bytes]:
-    """Creates monitors and starts the agents. Returns a list that collects the webhook bodies."""
+    """Creates the monitors and starts the agents.
+
+    Returns a list of webhook request bodies. The list grows as notifications arrive.
+    """
     notifications: list[bytes] = []
 
     async def receive_webhook(_headers: object, body: bytes) -> int:
@@ -123,7 +130,10 @@ def start_workload(
 
 
 def is_steady_state(installation: Installation) -> bool:
-    """Returns whether the history and baseline jobs for newly created monitors have finished."""
+    """Returns whether the control plane has finished its background work for new monitors.
+
+    That work consists of computing uptime history and latency baselines.
+    """
     return not query_int(
         installation,
         "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands "

@@ -47,7 +47,10 @@ def postgres_pids(postgres_url: str | None) -> Iterator[str]:
 
 
 def server_cpu_seconds(installation: Installation, postgres_url: str | None) -> float:
-    """Returns the CPU time of the control plane and PostgreSQL, including exited backends."""
+    """Returns the total CPU seconds of the control plane and PostgreSQL.
+
+    The total includes PostgreSQL worker processes that have already exited.
+    """
     ticks = 0
     for pid in postgres_pids(postgres_url):
         with suppress(OSError):
@@ -56,7 +59,10 @@ def server_cpu_seconds(installation: Installation, postgres_url: str | None) -> 
 
 
 def disk_bytes_written(processes: Iterable[Program], postgres_url: str | None) -> int:
-    """Returns the bytes that the processes and PostgreSQL have written to disk, including logs."""
+    """Returns the total bytes written to disk by `processes` and PostgreSQL.
+
+    Log files count too.
+    """
     total_bytes = 0
     for pid in [*(str(process.pid) for process in processes), *postgres_pids(postgres_url)]:
         with suppress(OSError):

@@ -1,5 +1,7 @@
 """Contains sample APIs for the import tests. They use real frameworks, from a separate virtualenv.
 
-The frameworks aren't installed for linting, so each file disables the mypy checks that need them.
-`RELEASE=2` adds an operation, removes another, renames an operation ID and changes a schema.
+The linter's environment lacks those frameworks, so each file disables some mypy checks.
+
+Set `RELEASE=2` to serve a second version of an API. That version adds one operation and removes
+another. It also renames an operation ID and changes a schema.
 """

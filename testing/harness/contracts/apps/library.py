@@ -40,7 +40,11 @@ django.setup()
 
 
 def build_url_patterns() -> list[object]:
-    """Builds the URL patterns. Imports are local, because models need `django.setup()` first."""
+    """Builds the URL patterns.
+
+    The imports are inside this function, because Django models can only load after
+    `django.setup()`.
+    """
     from django.contrib.auth.models import Group, Permission, User
     from django.contrib.contenttypes.models import ContentType
     from django.urls import include, path

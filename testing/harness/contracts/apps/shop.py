@@ -156,7 +156,7 @@ def get_customer(key: Annotated[UUID, Path(examples=[str(CUSTOMER_ID)])]) -> Cus
 
 @private_router.get("/invoices/{number}", operation_id="get_invoice", name="invoice")
 def get_invoice(number: Annotated[int, Path(examples=[999])]) -> Invoice:
-    """Returns HTTP 404 for the documented example, as many real APIs do."""
+    """Always returns HTTP 404, even for the example number. Many real APIs have such examples."""
     raise HTTPException(404, f"there is no invoice {number}")
 
 

@@ -1,7 +1,7 @@
 """Builds working and faulty agent packages with dpkg-deb and rpmbuild.
 
-The files and maintainer scripts are those in the agent's manifest. Unlike `scripts/packages`, this
-takes seconds, and can package any binary under any version.
+The agent's manifest lists the files and install scripts to include. This module is much faster than
+`scripts/packages`, and can give any binary any version number.
 """
 
 import shutil
@@ -29,7 +29,8 @@ class Package:
     binary: Path
     version: str
     glibc: str = "2.34"
-    # Lines to add to the unit's [Service] section, the configuration and the post-install script.
+    # Extra lines for the systemd unit's [Service] section, the agent's configuration file and the
+    # post-install script, in that order.
     extra_service: str = ""
     extra_config: str = ""
     extra_post_install: str = ""
@@ -121,13 +122,13 @@ def append(path: Path, text: str) -> None:
 
 
 class Packages:
-    """Defines the test packages: the released version, the current one, and broken later ones."""
+    """Defines the test packages: the released version, the current version and broken upgrades."""
 
     def __init__(self, released_source: Path, released_bin_dir: Path, bin_dir: Path) -> None:
         self.old = Package.from_source(released_source, released_bin_dir)
         self.new = Package.from_source(REPO_ROOT, bin_dir)
-        # The old agent rejects this package's configuration file, so a rollback must also restore
-        # the old file.
+        # This package crashes, and also installs a configuration file that the old agent rejects. A
+        # rollback must therefore restore the old configuration file too.
         self.crashing = replace(
             self.new, version="90.0.0", binary=Path("/bin/false"), extra_config="[unknown]\nkey = 1"
         )

@@ -23,13 +23,13 @@ PLAYBOOK_TIMEOUT_SECONDS = 900
 
 
 class Fleet:
-    """Manages three agent hosts and the HTTP server that they check. The first is the canary."""
+    """Manages three agent hosts and their HTTP target. The first host is the canary."""
 
     def __init__(self, site: PackageSite, hosts: list[Host]) -> None:
         self.site = site
         self.hosts = hosts
         self.inventory = site.installation.directory / "inventory.ini"
-        # The `monitor/region/slot` header of each check that the target has received.
+        # The target records one `monitor/region/slot` string for each check request.
         self.checks: list[str] = []
         self.failing_monitors: set[str] = set()
         self.rejected_user_agent: str | None = None
@@ -149,7 +149,8 @@ def check(packages: Packages) -> None:
         fleet.check_stops_at_canary(packages.crashing, "Rolled back to")
         fleet.require_version(packages.old)
 
-        # This canary is healthy, but fails a check that the old agents pass.
+        # Make the target reject only the new agent version. The upgraded canary is then healthy,
+        # but fails a check that the old agents pass.
         fleet.rejected_user_agent = f"hyperverge-agent/{packages.new.version}"
         fleet.check_stops_at_canary(packages.new, "did not pass the comparison")
         fleet.rejected_user_agent = None

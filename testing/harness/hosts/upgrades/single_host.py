@@ -17,7 +17,7 @@ from .site import (
     start_package_site,
 )
 
-# These commands print the state of the installed packages, including any modified agent files.
+# Commands that list the installed packages, and report any modified agent files.
 PACKAGE_STATE_COMMANDS = {
     "deb": "dpkg --list | sha256sum; dpkg --audit; dpkg --verify hyperverge-agent",
     "rpm": "rpm --query --all | sort; rpm --verify hyperverge-agent",
@@ -56,7 +56,7 @@ class UpgradeChecks:
         self.require_state("the host is as it was", before)
 
     def interrupt_upgrade(self, signal: str) -> None:
-        """Sends a signal to an upgrade while it waits for the new agent."""
+        """Starts an upgrade, and interrupts it with `signal` once the agent has restarted."""
         old_pid = agent_pid(self.host)
         self.host.shell(
             f"cat >/tmp/upgrade <<'END'\n{self.command}\nEND\n"
@@ -111,7 +111,7 @@ class UpgradeChecks:
 
     def check_removal(self) -> None:
         self.host.shell(f"{REMOVE_COMMANDS[self.site.kind]} hyperverge-agent")
-        # rpm has no purge, so it keeps the agent's data and edited configuration.
+        # rpm can't purge a package. It leaves the agent's data and edited configuration in place.
         kept = (
             {"/etc/hyperverge", "/var/lib/hyperverge-agent"} if self.site.kind == "rpm" else set()
         )
@@ -138,11 +138,12 @@ def check(kind: str, packages: Packages) -> None:
     with new_host(f"upgrade-{kind}") as host, start_package_site(host, kind) as site:
         install_old_agent(site, host, packages)
         checks = UpgradeChecks(site, host, packages)
-        # Package managers treat default and edited configuration files differently, so test both.
+        # Test a rollback with the default configuration file, and then with an edited file. Package
+        # managers treat these two cases differently.
         checks.check_failed_upgrade(packages.crashing, "Rolled back")
         host.shell(f"hyperverge-agent allow {host.gateway}")
-        # This agent connects, and crashes 40 s later. No monitor exists yet, so the upgrade must
-        # keep watching the agent instead of succeeding as soon as it is online.
+        # This agent version connects, and crashes 40 s later. There are no monitors yet to reveal a
+        # problem. The upgrade must still keep watching the agent, and notice the crash.
         checks.check_failed_upgrade(packages.crashing_later, "the agent exited. Rolled back")
         target = f"http://{site.installation.address}/ready"
         site.api.create("monitors", {"name": "ready", "target": target, "interval": "5s"})

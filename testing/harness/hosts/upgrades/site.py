@@ -35,13 +35,13 @@ class PackageSite:
         }
 
     def serve(self, package: Package) -> None:
-        """Replaces the served package, as an upgrade of the control plane does."""
+        """Makes the control plane serve a different agent package, as it would after an upgrade."""
         for path in self.packages_dir.iterdir():
             path.unlink()
         package.build(self.kind, self.packages_dir)
 
     def corrupt_package(self) -> None:
-        """Modifies the package without invalidating the control plane's cached checksum."""
+        """Corrupts the package. The control plane doesn't notice, and keeps its cached checksum."""
         self.api.raw_request("GET", "/install/agent.sh")
         for path in self.packages_dir.iterdir():
             times = path.stat()
@@ -55,7 +55,7 @@ class PackageSite:
 
 @contextmanager
 def start_package_site(host: Host, kind: str) -> Iterator[PackageSite]:
-    """Starts a control plane with default timings on the gateway of the host's network."""
+    """Starts a control plane with default timings. It listens on `host`'s gateway address."""
     settings = {"egress.allow": [host.gateway]}
     with (
         tempfile.TemporaryDirectory(prefix="hyperverge-upgrades-") as directory,

@@ -1,7 +1,7 @@
-"""Compares everything that the product reports about a monitor with the ground truth.
+"""Compares everything that HyperVerge reports about a monitor with the expected results.
 
-To add a check, write a function that yields a message for each problem, and add it to `CHECKS`. A
-round repeats the checks until they all pass or its deadline expires.
+To add a check, write a function that yields a message for each problem. Then add the function to
+`CHECKS`. The test repeats the checks until they all pass or time runs out.
 """
 
 from collections.abc import Callable, Iterator, Mapping

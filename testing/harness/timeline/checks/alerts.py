@@ -14,7 +14,10 @@ from .notifications import INCIDENT_OPENED, INCIDENT_RESOLVED
 def find_problems(
     truth: GroundTruth, observations: Observations, alerts: Sequence[Alert]
 ) -> Iterator[str]:
-    """Checks the team's alerts against the webhook notifications, which are verified separately."""
+    """Compares the team's on-call alerts with the webhook notifications.
+
+    The webhook notifications serve as the reference. notifications.py verifies them separately.
+    """
     for outage in truth.outages:
         for incident in matching_incidents(outage, observations):
             ungrouped_notifications = [
@@ -39,7 +42,8 @@ def find_problems(
                 default=inf,
             )
 
-            # Skip brief alerts, which may resolve before they are delivered or polled.
+            # Skip short-lived alerts. They may resolve before they are delivered, or before the
+            # test polls for them.
             if (
                 opened_at == inf
                 or ended_at - opened_at < RESULT_DELIVERY_SECONDS + 2 * ALERTMANAGER_POLL_SECONDS

@@ -23,7 +23,10 @@ def check_state_durations(truth: GroundTruth, observations: Observations) -> Ite
 
 
 def check_no_spurious_state(truth: GroundTruth, observations: Observations) -> Iterator[str]:
-    """Reports any time in a state that never occurred, even if it is within the tolerance."""
+    """Fails if the history shows a state that the monitor was never in.
+
+    No tolerance applies here.
+    """
     strict_states: tuple[State, ...] = ("down", "up", "maintenance")
     for state in strict_states:
         reported_seconds = sum(section.seconds[state] for section in observations.history)
@@ -35,7 +38,7 @@ def check_no_spurious_state(truth: GroundTruth, observations: Observations) -> I
 
 
 def max_downtime_error(truth: GroundTruth, observations: Observations) -> float:
-    """Returns the largest error in the reported downtime, measured in check intervals."""
+    """Returns the largest difference between reported and expected downtime, in check intervals."""
     errors = [
         time_in_state("down", truth.history, section.span).error(section.seconds["down"])
         for section in observations.history

@@ -18,10 +18,10 @@ def matching_incidents(outage: Outage, observations: Observations) -> list[Incid
 
 
 def max_resolution_delay(truth: GroundTruth, incident: Incident) -> float:
-    """Returns how long after the recovery an incident may end.
+    """Returns how many seconds may pass between the target's recovery and the incident's end.
 
-    Older releases report only `resolved_at`, which is set once every region has passed
-    `recover_after` checks.
+    Older releases don't report the recovery time. Their incidents end later, after every region has
+    passed `recover_after` checks.
     """
     recovery_seconds = (
         max(revision.settings.recover_after for revision in truth.log.revisions) * truth.interval

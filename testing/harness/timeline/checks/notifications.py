@@ -13,12 +13,13 @@ from .incidents import matching_incidents
 
 INCIDENT_OPENED = "incident.opened"
 INCIDENT_RESOLVED = "incident.resolved"
-# Matches the timeline entry for a dropped alert, including its wording in releases up to 0.4.0.
+# The control plane drops a pending alert if too few regions are still failing. This pattern matches
+# the timeline entry that says so. It also matches the wording of releases up to 0.4.0.
 BELOW_QUORUM_MESSAGE = re.compile(
     "too few regions were still failing|fell below its quorum before the notification was due"
 )
-# The valid notification sequences for an incident, as (type, `opening_included`) pairs.
-# `incident.widened` notifications are ignored.
+# An incident's notifications must follow one of these sequences. Each notification is written as
+# (type, `opening_included`). The comparison ignores `incident.widened` notifications.
 VALID_NOTIFICATION_SEQUENCES = (
     [(INCIDENT_OPENED, False), (INCIDENT_RESOLVED, False)],
     [(INCIDENT_RESOLVED, True)],
@@ -50,7 +51,8 @@ def check_outage_notifications(
         for notification in notifications
         if incident.group and notification.group == incident.group
     ]
-    # The incident stays open until enough checks have passed in every region.
+    # Look for silences and maintenance slightly beyond the end of the outage. The incident stays
+    # open until enough checks have passed in every region.
     suppression_states = truth.suppression_states_during(
         Span(outage.span.start, outage.span.end + truth.tolerance + RESULT_DELIVERY_SECONDS)
     )
@@ -71,8 +73,8 @@ def check_outage_notifications(
         ):
             yield "is not notified"
     elif group_notifications or any(notification.group for notification in incident_notifications):
-        # A group notification's times span all its members, so only check that the recovery was
-        # sent.
+        # The times in a group notification describe the whole group, not this monitor. Don't
+        # compare those times. Only check that a recovery notification was sent.
         is_recovery_due = (
             suppression_states == {False} and incident.group not in observations.open_groups
         )
@@ -90,8 +92,9 @@ def check_outage_notifications(
         )
     else:
         recovery = incident_notifications[-1]
-        # Pausing closes an incident immediately. If results are still in transit, the notification
-        # can't include the real recovery time.
+        # Pausing a monitor closes its incident immediately. After control plane downtime, some
+        # results may not have arrived by then. The notification can't show the real recovery time
+        # in that case.
         is_cut_short = downtimes and re.search(
             "was (paused|disabled|deleted) (after|while)", recovery.summary
         )
@@ -106,7 +109,10 @@ def check_outage_notifications(
 
 
 def was_alert_dropped(truth: GroundTruth, outage: Outage, timeline: list[str]) -> bool:
-    """Returns whether the outage ended while its alert was still waiting to be grouped."""
+    """Returns whether the control plane rightly dropped the alert for a very short outage.
+
+    Alerts wait briefly to be grouped. An alert is dropped if its outage ends during that wait.
+    """
     is_short = (
         outage.length.lower
         < max(truth.interval, MIN_NOTIFIED_OUTAGE_SECONDS)

@@ -1,4 +1,4 @@
-"""Checks `GET /reports`, including deleted monitors and the downtime counted against SLOs."""
+"""Checks the response of `GET /reports`. This includes deleted monitors and SLO downtime."""
 
 from collections.abc import Iterator
 from math import inf
@@ -10,12 +10,16 @@ from ..limits import CONSISTENCY_TOLERANCE_SECONDS
 from ..truth import GroundTruth
 from .history import COMPARED_STATES
 
-# Uptime is rounded down to millionths.
+# The API rounds the uptime fraction down to six decimal places.
 UPTIME_ROUNDING_ERROR = 2e-6
 
 
 def exceeds_tolerance(truth: GroundTruth, expected: Bounds, reported_seconds: float) -> bool:
-    """Allows the tolerance once per fault, because a report adds up the errors of all faults."""
+    """Returns whether a reported duration is too far from the expected duration.
+
+    A report adds up all faults, and so adds up their timing errors. The tolerance is therefore
+    multiplied by the number of faults.
+    """
     return expected.error(reported_seconds) > truth.tolerance * len(
         truth.sections()
     ) + max_lost_history_seconds(truth)
@@ -112,7 +116,11 @@ def check_paused_slo_not_met(truth: GroundTruth, observations: Observations) -> 
 
 
 def check_emailed_report(truth: GroundTruth, observations: Observations) -> Iterator[str]:
-    """Checks the emailed durations, which may omit results that a restart delayed."""
+    """Checks the durations in the emailed report.
+
+    A restart can delay results until after the email is sent. The email may then show less time in
+    a state than expected.
+    """
     if not observations.emailed_report:
         return
     may_lack_results = truth.installation.downtimes or truth.installation.agent_stops

@@ -27,8 +27,8 @@ def check_uptime_matches_history(truth: GroundTruth, observations: Observations)
         is_same = page_uptime == history_uptime
     else:
         monitored_seconds = sum(view.history.seconds[state] for state in ("up", "degraded", "down"))
-        # The page's timestamp is truncated to seconds, so its uptime may cover up to one more
-        # second.
+        # The page's timestamp is rounded down to a whole second. The page's uptime may therefore
+        # cover up to one second more than `view.history` does.
         rounding_allowance = history_uptime if is_down(truth, view.page.at) else 1 - history_uptime
         is_same = (
             abs(page_uptime - history_uptime) * monitored_seconds
@@ -39,7 +39,7 @@ def check_uptime_matches_history(truth: GroundTruth, observations: Observations)
 
 
 def check_current_state(truth: GroundTruth, observations: Observations) -> Iterator[str]:
-    """Checks the page after the round, when all targets are healthy and maintenance has ended."""
+    """Checks the status page after the round. By then, all outages and maintenance have ended."""
     view = observations.page
     if view is None:
         return
