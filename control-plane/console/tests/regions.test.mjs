@@ -48,13 +48,13 @@ const makeStats = (region, overrides) => ({
 const makeGap = (...causes) => ({ extra: 720, causes: causes.map((cause) => ({ cause })) });
 
 test("distance alone is not highlighted", () => {
-  const grade = (gap) => {
+  const gradeAndHighlight = (gap) => {
     const stats = makeStats("sydney", { p50: 800, gap });
     return [gradeRegion(stats, [stats, makeStats("paris")], "p50").grade, hasNonNetworkCause(gap)];
   };
-  assert.deepEqual(grade(makeGap("network")), ["usual", false]);
-  assert.deepEqual(grade(makeGap("network", "wait")), ["severe", true]);
-  assert.deepEqual(grade(makeGap()), ["severe", false]);
+  assert.deepEqual(gradeAndHighlight(makeGap("network")), ["usual", false]);
+  assert.deepEqual(gradeAndHighlight(makeGap("network", "wait")), ["severe", true]);
+  assert.deepEqual(gradeAndHighlight(makeGap()), ["severe", false]);
 });
 
 test("the charts focus on a slow backend rather than a distant region", () => {

@@ -130,7 +130,7 @@ class Files(FleetCase):
         self.apply(self.write("exported.yaml", exported_yaml))
         self.assertEqual(self.run_cli("export").stdout, exported_yaml)
 
-    def test_source_changes_only_its_own_resources(self):
+    def test_apply_leaves_resources_of_other_sources_unchanged(self):
         self.start_control_plane()
         source_by_name = {}
         for _ in range(APPLY_ROUND_COUNT):

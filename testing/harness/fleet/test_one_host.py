@@ -25,7 +25,7 @@ DEB_FILENAME = "hyperverge-agent_1.0.0-1_amd64.deb"
 JWT_SECRET = "planted " * 5
 
 
-class OneHost(FleetCase):
+class OneHostCommand(FleetCase):
     def start_one_host(self, settings="", agent_settings=""):
         """Starts `hyperverge one-host`.
 

@@ -175,7 +175,7 @@ class Pacing(PacingCase):
         self.assertNotIn(429, {request.status for request in self.requests()})
 
     @pytest.mark.campaign
-    def test_upgrade_spreads_checks_of_released_agents(self):
+    def test_upgrade_staggers_checks_on_older_agents(self):
         self.installation.bin_dir = Path(os.environ["RELEASED_BIN"])
         self.control_plane.path = self.installation.bin_dir / self.control_plane.path.name
         self.start_servers(burst=1000)

@@ -127,8 +127,7 @@ def generate_rounds(
         monitors += random_heartbeat_plans(
             rng, f"r{number}", has_edits=event not in CONTROL_PLANE_DOWNTIME_EVENTS
         )
-        # Limit how late the event can start. Even a long event then ends at about the same time as
-        # the last fault.
+        # The installation event must start early enough to overlap the monitors' outages.
         event_at = EARLIEST_INSTALLATION_EVENT_SECONDS + rng.uniform(
             0, SECONDS_BETWEEN_FAULTS[1] * (per_monitor - 1)
         )

@@ -138,7 +138,7 @@ export function AllowedWriteFields({
 
   const names = new Set(writeRequests.map(({ cause }) => cause));
 
-  const describeWrite = (write: ImportCause): string => {
+  const describeWriteRequest = (write: ImportCause): string => {
     const dependents = write.entries.filter((entry) => !names.has(entry));
     return dependents.length > 0
       ? `${describeCause(write)}, needed by ${abbreviateList(dependents)}`
@@ -162,7 +162,7 @@ export function AllowedWriteFields({
       {writeRequests.map((write) => (
         <CheckboxField
           key={write.cause}
-          label={describeWrite(write)}
+          label={describeWriteRequest(write)}
           value={draft.allowedWrites.includes(write.cause)}
           change={(isChecked) => toggle(write.cause, isChecked)}
         />

@@ -70,13 +70,13 @@ export function applyConnectionString(spec: MonitorDraft): {
     };
   }
 
-  const tlsParams = [...url.searchParams.values()];
+  const queryValues = [...url.searchParams.values()];
 
   // PostgreSQL and MySQL clients try TLS by default.
   const requestsTls =
     url.protocol === "rediss:" ||
-    (tlsParams.length > 0
-      ? tlsParams.some((value) => !TLS_DISABLED_PATTERN.test(value))
+    (queryValues.length > 0
+      ? queryValues.some((value) => !TLS_DISABLED_PATTERN.test(value))
       : kind !== "redis");
   const isSecure = requestsTls || (spec.login?.security ?? "none") !== "none";
   const login = {

@@ -26,24 +26,24 @@ const RECENT_CHECK_LIMIT = 50;
  * monitor is up but some regions are failing.
  */
 export function MonitorBadges({ id, state }: { id: string; state: State }): JSX.Element {
-  const item = live.value?.items.get(id);
+  const liveStatus = live.value?.items.get(id);
   const regions =
     live.value?.regions.flatMap((region, index) =>
-      item?.seats[index] ? { region, state: item.seats[index].state } : [],
+      liveStatus?.seats[index] ? { region, state: liveStatus.seats[index].state } : [],
     ) ?? [];
   const belowQuorumText = state === "up" && describeWorstRegions(regions);
 
   return (
     <>
-      {state === "up" && item?.failing_unconfirmed ? (
+      {state === "up" && liveStatus?.failing_unconfirmed ? (
         <Badge state="failing">{UNCONFIRMED}</Badge>
       ) : (
         <Badge state={state} />
       )}
       {belowQuorumText && <Badge state="degraded">{belowQuorumText}</Badge>}
-      {item?.held_until && (
+      {liveStatus?.held_until && (
         <a class="badge" href={href("/maintenance")}>
-          Silenced until {stamp(item.held_until, now())}
+          Silenced until {stamp(liveStatus.held_until, now())}
         </a>
       )}
     </>

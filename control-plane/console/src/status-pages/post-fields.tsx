@@ -6,7 +6,7 @@ import {
   IMPACTS,
   type Impact,
   STATES_BY_KIND,
-  type PostDisplayState,
+  type StatusPostState,
   pageComponents,
   impactAfter,
   stateNames,
@@ -23,7 +23,7 @@ export interface PostDetails {
 }
 
 export interface PostUpdateContent {
-  state: PostDisplayState;
+  state: StatusPostState;
   impact?: Impact | null;
   text: string;
 }

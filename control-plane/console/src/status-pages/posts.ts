@@ -9,9 +9,9 @@ import type {
 } from "../api/types";
 
 /** The API represents `cancelled` as the state `over` with `cancelled: true`. */
-export type PostDisplayState = PostState | "cancelled";
+export type StatusPostState = PostState | "cancelled";
 
-const POST_STATE_LABELS: Record<PostDisplayState, string> = {
+const POST_STATE_LABELS: Record<StatusPostState, string> = {
   planned: "Scheduled",
   under_way: "In progress",
   looking: "Investigating",
@@ -21,7 +21,7 @@ const POST_STATE_LABELS: Record<PostDisplayState, string> = {
   cancelled: "Cancelled",
 };
 
-export const STATES_BY_KIND: Record<PostKind, [PostDisplayState, ...PostDisplayState[]]> = {
+export const STATES_BY_KIND: Record<PostKind, [StatusPostState, ...StatusPostState[]]> = {
   incident: ["looking", "found", "watching", "over"],
   maintenance: ["planned", "under_way", "over", "cancelled"],
 };
@@ -32,9 +32,9 @@ export const toDisplayState = ({
 }: {
   state: PostState;
   cancelled?: boolean;
-}): PostDisplayState => (cancelled ? "cancelled" : state);
+}): StatusPostState => (cancelled ? "cancelled" : state);
 
-export const toApiState = (state: PostDisplayState): { state: PostState; cancelled?: boolean } =>
+export const toApiState = (state: StatusPostState): { state: PostState; cancelled?: boolean } =>
   state === "cancelled" ? { state: "over", cancelled: true } : { state };
 
 /**
@@ -44,8 +44,8 @@ export const toApiState = (state: PostDisplayState): { state: PostState; cancell
 export function currentPostState(
   { kind, updates, starts_at, ends_at }: StatusPost,
   now: number,
-): PostDisplayState {
-  const hasReached = (state: PostDisplayState): boolean =>
+): StatusPostState {
+  const hasReached = (state: StatusPostState): boolean =>
     updates.some((update) => toDisplayState(update) === state);
 
   if (hasReached("cancelled")) return "cancelled";
@@ -58,7 +58,7 @@ export function currentPostState(
 export const pageComponents = (page?: StatusPage): StatusPagePart[] =>
   page ? [...page.parts, ...page.groups.flatMap((group) => group.parts)] : [];
 
-export const stateNames = (kind: PostKind): Record<PostDisplayState, string> =>
+export const stateNames = (kind: PostKind): Record<StatusPostState, string> =>
   kind === "maintenance" ? { ...POST_STATE_LABELS, over: "Completed" } : POST_STATE_LABELS;
 
 export type Impact = NonNullable<StatusUpdate["impact"]>;
