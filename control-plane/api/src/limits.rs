@@ -119,8 +119,10 @@ pub const MANUAL_CHECK_SEARCH_LIMIT: i64 = 500;
 /// Time to wait for test run results beyond the monitor's timeout. This allows for processes on
 /// other machines, which poll for requests only once per second.
 pub const TEST_RUN_GRACE_PERIOD: Duration = Duration::from_secs(3);
-/// How often a handler polls for test run results.
+/// How often a handler polls for test run results at first.
 pub const TEST_RUN_POLL_INTERVAL: Duration = Duration::from_millis(40);
+/// The longest time between two polls for an on-demand check's results.
+pub const MAX_TEST_RUN_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum number of results loaded to explain a monitor's state at a point in time.
 pub const MAX_EXPLAIN_RESULTS: usize = 50_000;
 /// Maximum number of ranges of missed checks loaded to explain a monitor's state at a point in

@@ -1,13 +1,13 @@
 //! `POST /monitors/{id}/check`: runs an immediate check from each region and stores the results.
 
-use super::pending_check::missing_region;
+use super::pending_check::{missing_region, wait_for_next_poll};
 use super::results::result_view;
 use super::trial::{MINUTE, to_time_delta};
 use crate::caller::TeamEditor;
 use crate::input::Id;
 use crate::limits::{
     MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, MAX_PACING_DELAY,
-    REVISION_PROPAGATION_TIMEOUT, TEST_RUN_GRACE_PERIOD, TEST_RUN_POLL_INTERVAL,
+    REVISION_PROPAGATION_TIMEOUT, TEST_RUN_GRACE_PERIOD,
 };
 use crate::{Api, Problem, teams};
 use axum::Json;
@@ -155,7 +155,8 @@ async fn wait_for_regions(
     confirmation_id: ConfirmationId,
     timeout: Duration,
 ) -> Result<RoundProgress, Problem> {
-    let mut start = clock::monotonic();
+    let waiting_since = clock::monotonic();
+    let mut start = waiting_since;
     loop {
         let mut tx = api.shared.store.read().await?;
         let progress =
@@ -168,7 +169,7 @@ async fn wait_for_regions(
         if !progress.is_pending || progress.is_replaced() || start.elapsed() >= timeout {
             return Ok(progress);
         }
-        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
+        wait_for_next_poll(waiting_since).await;
     }
 }
 
@@ -208,7 +209,7 @@ async fn wait_for_propagation(
             break;
         }
         drop(tx);
-        tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
+        wait_for_next_poll(start).await;
     }
     Ok(())
 }

@@ -2,13 +2,14 @@
 //! NDJSON stream.
 
 use super::preview::PreviewReader;
-use crate::limits::TEST_RUN_POLL_INTERVAL;
+use crate::limits::{MAX_TEST_RUN_POLL_INTERVAL, TEST_RUN_POLL_INTERVAL};
 use crate::{Api, Problem};
 use axum::body::Body;
 use futures_util::stream;
 use http::HeaderMap;
 use http::header::ACCEPT;
 use hyperverge_api_types as types;
+use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{OrganisationId, RegionId, TrialId};
 use hyperverge_control_core::results::{NewResult, parse_result};
 use hyperverge_control_core::trial::predict_verdict;
@@ -18,6 +19,7 @@ use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultRow;
 use prost::Message;
+use std::time::Instant;
 
 /// The content type for newline-delimited JSON.
 pub(super) const NDJSON_CONTENT_TYPE: &str = "application/x-ndjson";
@@ -30,6 +32,13 @@ pub(super) fn missing_region(region: String, reason: impl Into<String>) -> types
 pub(super) fn accepts_ndjson(headers: &HeaderMap) -> bool {
     let accept_values = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
     accept_values.into_iter().any(|value| value.contains(NDJSON_CONTENT_TYPE))
+}
+
+/// Sleeps until the next poll for results. Polls slow down with time, so that many waiting requests
+/// don't keep the database from storing those results.
+pub(super) async fn wait_for_next_poll(waiting_since: Instant) {
+    let delay = waiting_since.elapsed() / 4;
+    tokio::time::sleep(delay.clamp(TEST_RUN_POLL_INTERVAL, MAX_TEST_RUN_POLL_INTERVAL)).await;
 }
 
 /// An on-demand check that is waiting for results from agents.
@@ -94,6 +103,7 @@ impl PendingCheck {
         &self,
         known_count: usize,
     ) -> Result<(types::Check, CheckProgress), Problem> {
+        let waiting_since = clock::monotonic();
         loop {
             let mut tx = self.api.shared.store.read().await?;
             let responses = trials::list_results(&mut tx, self.organisation, self.id).await?;
@@ -119,7 +129,7 @@ impl PendingCheck {
                 }
                 return Ok((check, progress));
             }
-            tokio::time::sleep(TEST_RUN_POLL_INTERVAL).await;
+            wait_for_next_poll(waiting_since).await;
         }
     }
 }
