@@ -37,6 +37,10 @@ pub async fn create(
     passphrase: &Passphrase,
 ) -> Result<CreatedBackup, BackupError> {
     let keys = keys::load(settings, true, OnMissingKey::Fail).map_err(BackupError::LoadKeys)?;
+    if is_installation_file(settings, file) {
+        let reason = "is part of this installation; choose another path for the backup".to_owned();
+        return Err(BackupError::InvalidFile { path: file.to_owned(), reason });
+    }
     if !overwrite && file.exists() {
         return Err(BackupError::AlreadyExists(file.to_owned()));
     }
@@ -68,6 +72,18 @@ pub async fn create(
 
     let size_bytes = pending_backup.finish(overwrite)?;
     Ok(CreatedBackup { size_bytes, dump_command })
+}
+
+/// Returns `true` if `file` is one of the installation's keys, or part of its SQLite database.
+fn is_installation_file(settings: &Settings, file: &Path) -> bool {
+    let Ok(file) = file.canonicalize() else { return false };
+    let keys = fs::read_dir(settings.keys_dir()).into_iter().flatten().flatten();
+    let keys =
+        keys.map(|entry| entry.path()).filter(|path| path.extension() == Some("key".as_ref()));
+    let database_files = files::sqlite_file(settings.database.url.expose())
+        .map(|database| ["", "-wal", "-shm"].map(|suffix| files::with_suffix(&database, suffix)));
+    keys.chain(database_files.into_iter().flatten())
+        .any(|path| path.canonicalize().is_ok_and(|path| path == file))
 }
 
 /// Writes a backup to `out`, staging it next to the SQLite database or, for PostgreSQL, in any

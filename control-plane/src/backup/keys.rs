@@ -42,11 +42,11 @@ impl EncryptedKeys {
         if self.salt.len() < argon2::MIN_SALT_LEN {
             return Err(DecryptError::AuthenticationFailed);
         }
-        let plaintext = seal::decrypt(
-            &derive_key(passphrase, &self.salt),
-            ENCRYPTION_CONTEXT,
-            &self.ciphertext,
-        )?;
+        let decrypt_with = |passphrase: &Passphrase| {
+            seal::decrypt(&derive_key(passphrase, &self.salt), ENCRYPTION_CONTEXT, &self.ciphertext)
+        };
+        let plaintext = decrypt_with(passphrase)
+            .or_else(|_| decrypt_with(&passphrase.with_byte_order_mark()))?;
         serde_json::from_slice(&plaintext).map_err(|_| DecryptError::AuthenticationFailed)
     }
 }
@@ -74,5 +74,13 @@ mod tests {
         assert_eq!(encrypted.decrypt(&passphrase), Ok(keys));
         let wrong_passphrase = Passphrase::new("correct horse batterz").unwrap();
         assert_eq!(encrypted.decrypt(&wrong_passphrase), Err(DecryptError::AuthenticationFailed));
+    }
+
+    #[test]
+    fn old_backup_whose_passphrase_had_a_byte_order_mark_is_decrypted() {
+        let keys = Keys::generate(&mut clock::rng()).encode().unwrap();
+        let passphrase = Passphrase::new("\u{feff}correct horse battery").unwrap();
+        let encrypted = EncryptedKeys::encrypt(&keys, &passphrase.with_byte_order_mark());
+        assert_eq!(encrypted.decrypt(&passphrase), Ok(keys));
     }
 }

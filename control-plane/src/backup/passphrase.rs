@@ -8,11 +8,14 @@ use hyperverge_control_base::limits::{PASSPHRASE_MAX_BYTES, PASSPHRASE_MIN_CHARS
 use hyperverge_control_base::settings::Secret;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use std::fs::File;
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 
 const VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE";
 const PASSPHRASE_FILE_ENV: &str = "HYPERVERGE_BACKUP_PASSPHRASE_FILE";
+const BYTE_ORDER_MARK: char = '\u{feff}';
+/// Enough for the longest passphrase in UTF-16.
+const MAX_FILE_BYTES: u64 = 4 * PASSPHRASE_MAX_BYTES as u64;
 
 /// An error that occurred while reading or validating a passphrase.
 #[derive(Debug, thiserror::Error)]
@@ -42,8 +45,10 @@ pub enum PassphraseError {
 pub struct Passphrase(String);
 
 impl Passphrase {
-    /// Validates the length of `text`, after removing one trailing line ending.
+    /// Validates the length of `text`, after removing a byte order mark and one trailing line
+    /// ending.
     pub fn new(text: &str) -> Result<Self, PassphraseError> {
+        let text = text.trim_start_matches(BYTE_ORDER_MARK);
         let text = text.strip_suffix('\n').unwrap_or(text);
         let text = text.strip_suffix('\r').unwrap_or(text);
         match text {
@@ -91,11 +96,22 @@ impl Passphrase {
     }
 
     pub(super) fn from_file(path: &Path) -> Result<Self, PassphraseError> {
-        let result = File::open(path).and_then(|file| read_first_line(io::BufReader::new(file)));
-        Self::new(
-            &result
-                .map_err(|source| PassphraseError::ReadFile { path: path.to_owned(), source })?,
-        )
+        let read_error = |source| PassphraseError::ReadFile { path: path.to_owned(), source };
+        let mut bytes = Vec::new();
+        File::open(path)
+            .and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes))
+            .map_err(read_error)?;
+
+        // Only the first line has to be valid text.
+        let text = hyperverge_platform::text::decode(&bytes)
+            .or_else(|_| read_first_line(bytes.as_slice()))
+            .map_err(read_error)?;
+        Self::new(text.lines().next().unwrap_or_default())
+    }
+
+    /// Returns the passphrase as versions up to 0.5.0 read it from a file with a byte order mark.
+    pub(super) fn with_byte_order_mark(&self) -> Self {
+        Self(format!("{BYTE_ORDER_MARK}{}", self.0))
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {
@@ -147,5 +163,16 @@ mod tests {
         assert!(text("eleven char").unwrap_err().contains("at least 12 characters"));
         assert!(text("\n").unwrap_err().contains("no passphrase was given"));
         assert!(text(&"x".repeat(1_025)).unwrap_err().contains("at most 1024 bytes"));
+    }
+
+    #[test]
+    fn file_encoding_does_not_change_the_passphrase() {
+        let text = "\u{feff}correct horse\r\nnotes";
+        let utf16 = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [text.as_bytes().to_vec(), utf16, b"correct horse\n\xff".to_vec()] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, bytes).unwrap();
+            assert_eq!(Passphrase::from_file(file.path()).unwrap().0, "correct horse");
+        }
     }
 }

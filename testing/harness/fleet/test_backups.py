@@ -90,6 +90,13 @@ class Backups(FleetCase):
         self.control_plane.run("backup", self.directory / "manual")
         return self.directory / "manual"
 
+    def test_backup_does_not_overwrite_a_key_or_the_database(self) -> None:
+        self.start_control_plane(PASSPHRASE_SETTING)
+        for name in ("keys/wrapping.key", "keys/../control-plane.db", "control-plane.db-wal"):
+            output = self.control_plane.run("backup", "--overwrite", self.directory / name, code=1)
+            self.assertIn("is part of this installation", output)
+        self.control_plane.run("backup", "--overwrite", self.take_manual_backup())
+
     def test_full_disk_alerts_and_keeps_older_backups(self) -> None:
         self.start_control_plane(self.schedule_settings)
         wait_for("two backups", lambda: len(self.list_backups()) == 2)
