@@ -199,18 +199,23 @@ class Readiness(FleetCase):
         self.create_monitor("shop")
         self.create_monitor("blog")
 
-        def with_maintenance_window(monitor: str, hours: int) -> AbstractContextManager[None]:
+        def with_maintenance_window(
+            monitor: str, hours: int, **fields: Any
+        ) -> AbstractContextManager[None]:
             now = datetime.now(UTC)
             return self.with_created_resource(
                 "maintenance-windows",
                 matchers={"monitors": [monitor]},
                 starts_at=now.isoformat(),
                 ends_at=(now + timedelta(hours=hours)).isoformat(),
+                **fields,
             )
 
         with with_maintenance_window("shop", 1):
             self.assertNotIn("muted_monitors", str(self.api.call("GET", "readiness")))
         with with_maintenance_window("shop", 48):
+            self.expect_problem("muted_monitors", "for: shop.")
+        with with_maintenance_window("shop", 24, repeats={"time_zone": "UTC"}):
             self.expect_problem("muted_monitors", "for: shop.")
         with with_maintenance_window("*", 1):
             self.expect_problem("muted_monitors", "for: blog, shop.")

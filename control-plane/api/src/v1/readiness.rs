@@ -10,7 +10,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::{
     AlertRouting, Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity,
     assess_agent_versions, assess_backup, assess_ephemeral_tokens, assess_fallback, assess_https,
-    assess_muted_monitors,
+    assess_muted_monitors, muted_monitors_range,
 };
 use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::objectives::StoredObjective;
@@ -190,7 +190,8 @@ async fn muted_item(
     const LINK: &str = "/ui/manual/guides/maintenance";
     let now = tx.now().await?;
     let monitor_count = samples::all_monitor_ids(tx, organisation).await?.len();
-    let suppressions = suppressions::list_active(tx, organisation, now).await?;
+    let suppressions =
+        suppressions::list_in_range(tx, organisation, &muted_monitors_range(now)).await?;
     let assessment = assess_muted_monitors(monitor_count, enabled, &suppressions, now);
     Ok(assessment.map(|assessment| item("muted_monitors", "Muted monitors", LINK, assessment)))
 }

@@ -11,7 +11,7 @@ use crate::time_text::{format_elapsed, format_utc};
 
 pub use agents::{EphemeralToken, TokenCapacity, assess_agent_versions, assess_ephemeral_tokens};
 pub use channels::{AlertRouting, ChannelState, ChannelStatus};
-pub use muted::assess_muted_monitors;
+pub use muted::{assess_muted_monitors, muted_monitors_range};
 pub use regions::RegionCoverage;
 
 /// The region of the agent that runs on the control plane's own host.

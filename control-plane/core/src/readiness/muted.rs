@@ -6,9 +6,16 @@ use crate::notification::suppression::{Suppression, matching_suppression};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
+use std::iter::successors;
+use std::ops::Range;
 
 /// Suppressing some monitors for up to this long is routine, for example during a deployment.
 const MAX_ROUTINE_SUPPRESSION: TimeDelta = TimeDelta::from_days(1);
+
+/// Returns the period whose suppressions [`assess_muted_monitors`] needs.
+pub fn muted_monitors_range(now: Timestamp) -> Range<Timestamp> {
+    now..now + MAX_ROUTINE_SUPPRESSION + TimeDelta::MILLISECOND
+}
 
 /// Reports a problem if no monitor can alert, or if some will stay suppressed for a long time.
 /// `monitor_count` includes paused monitors.
@@ -27,8 +34,12 @@ pub fn assess_muted_monitors(
 
     let mut muted = Vec::new();
     for spec in enabled {
-        let suppression = matching_suppression(suppressions, &simulated_outage(spec), now);
-        muted.extend(suppression.map(|suppression| (&spec.name, suppression.until)));
+        let outage = simulated_outage(spec);
+        let suppression_end =
+            |at| matching_suppression(suppressions, &outage, at).map(|active| active.until);
+        // One suppression may start before another ends, as with a daily 24-hour window.
+        let until = successors(suppression_end(now), |end| suppression_end(*end)).last();
+        muted.extend(until.map(|until| (&spec.name, until)));
     }
     if muted.len() < enabled.len() {
         muted.retain(|(_, until)| *until > now + MAX_ROUTINE_SUPPRESSION);
