@@ -146,6 +146,8 @@ class AgentFleet(ShellCase):
         canary.shut_down()
         wait_for("the offline canary", lambda: self.list_agent_hosts("--status offline"))
         self.assertIn("is offline", self.shell(CANARY_CHECK_COMMAND, code=8).stderr)
+        self.override_agent_column(canary, "state", "quarantined")
+        self.assertIn("is quarantined", self.shell(CANARY_CHECK_COMMAND, code=8).stderr)
 
     def test_readiness_warns_before_ephemeral_agents_cannot_enrol(self) -> None:
         self.start_control_plane()

@@ -29,11 +29,10 @@ pub(super) async fn run(options: Options) -> Result<ExitCode> {
     let AgentVersions { items, canary_problems, .. } = decode_response(&response)?;
     let problems = canary_problems
         .context("this control plane is too old for --fail-if-worse. Upgrade it first")?;
-    if let [canary, _, ..] = &items[..] {
-        for problem in &problems {
-            print::stderr_line(&format!("Don't roll out {}: {problem}", canary.version));
-        }
-    } else {
+    for problem in &problems {
+        print::stderr_line(&format!("Don't roll out the latest version: {problem}"));
+    }
+    if problems.is_empty() && items.len() < 2 {
         print::stderr_line("There is no second version to compare with.");
     }
     Ok(exit_code(problems.is_empty()))

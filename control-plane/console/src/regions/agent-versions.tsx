@@ -40,9 +40,7 @@ export function VersionComparison({ data }: { data: AgentVersions }): JSX.Elemen
         </p>
       ))}
       {problems.length > 0 && (
-        <p class="hint caution">
-          Don't roll out {data.items[0]?.version}: {problems.join("; ")}.
-        </p>
+        <p class="hint caution">Don't roll out the latest version: {problems.join("; ")}.</p>
       )}
       <p class="hint">
         The control plane runs version {data.control_plane}. Before you upgrade the remaining

@@ -19,9 +19,14 @@ pub enum CanaryProblem {
     LostFeature,
     #[error("{host_name} is offline")]
     Offline { host_name: String },
+    #[error("{host_name} is quarantined")]
+    Quarantined { host_name: String },
     #[error("{host_name} has been unreliable since its upgrade")]
     Unreliable { host_name: String },
-    #[error("it has not reported a result yet, so try again after a check interval")]
+    #[error(
+        "it has not reported a result yet, so try again after a check interval. If this lasts, \
+         check that its agents have monitors, and that their egress policy allows the targets"
+    )]
     NoResults,
 }
 
@@ -58,6 +63,8 @@ pub fn find_canary_problems(
             if upgrade.distrusted_at > Some(upgrade.version_since) {
                 problems.push(CanaryProblem::Unreliable { host_name });
             }
+        } else if agent.health == Health::Barred {
+            problems.push(CanaryProblem::Quarantined { host_name });
         } else if !may_be_offline {
             problems.push(CanaryProblem::Offline { host_name });
         }
@@ -71,17 +78,18 @@ pub fn find_canary_problems(
         problems.push(CanaryProblem::Drained);
     }
     problems.dedup();
-    if problems.is_empty() && !input.monitors.is_empty() && awaits_first_result(&agents) {
+    if problems.is_empty() && awaits_first_result(input, &agents) {
         problems.push(CanaryProblem::NoResults);
     }
     problems
 }
 
-fn awaits_first_result(agents: &[&VersionedAgent]) -> bool {
-    // An agent that handed over its monitors for the restart gets them back after its warm-up.
-    let expects_results = agents
-        .iter()
-        .any(|entry| entry.upgrade.latest_result_at.is_some() || !entry.agent.is_stable);
+fn awaits_first_result(input: &VersionInput<'_>, agents: &[&VersionedAgent]) -> bool {
+    // Look at the whole region, because a restarted or resumed agent has no monitors at first.
+    let expects_results = input.regions.iter().any(|region| {
+        agents.iter().any(|entry| entry.agent.region_id == region.id)
+            && input.monitors.iter().any(|monitor| monitor.runs_in(region))
+    });
     let has_results = agents
         .iter()
         .any(|entry| entry.upgrade.latest_result_at > Some(entry.upgrade.version_since));

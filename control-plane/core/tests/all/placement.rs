@@ -182,6 +182,7 @@ fn canary_must_report_reliable_results() {
         problems_after(|state| state.latest_result_at = Some(state.version_since)),
         [CanaryProblem::NoResults]
     );
+    assert_eq!(problems_after(|state| state.latest_result_at = None), [CanaryProblem::NoResults]);
 }
 
 #[test]

@@ -36,7 +36,7 @@ pub(super) async fn record_version_change(
     tx.execute(SQL, params![organisation_id, agent_id, version, now]).await.map(drop)
 }
 
-/// Returns the upgrade state of each enrolled agent, keyed by agent ID.
+/// Returns the upgrade state of each agent that isn't revoked, keyed by agent ID.
 pub async fn list_upgrade_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -45,7 +45,7 @@ pub async fn list_upgrade_states(
         "SELECT id, host_name, is_ephemeral, discredited_at AS distrusted_at,
             COALESCE(version_since, enrolled_at) AS version_since, ",
         latest_result_at!(),
-        " AS latest_result_at FROM agents WHERE organisation_id = $1 AND state = 'enrolled'"
+        " AS latest_result_at FROM agents WHERE organisation_id = $1 AND state <> 'revoked'"
     );
 
     let mut states = BTreeMap::new();

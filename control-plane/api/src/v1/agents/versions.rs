@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::assignment::{
-    Monitor, VersionInput, VersionedAgent, compare_versions, find_canary_problems,
+    Health, Monitor, VersionInput, VersionedAgent, compare_versions, find_canary_problems,
 };
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{agents, assignments, monitors};
@@ -67,8 +67,11 @@ pub(super) async fn versions(
         types::MonitorSample { count: sorted_names.len(), monitors }
     };
 
-    let groups = compare_versions(&input);
-    let canary_problems = find_canary_problems(&input, &groups);
+    // A quarantined agent isn't listed, but its version must not pass as a healthy canary.
+    let canary_problems = find_canary_problems(&input, &compare_versions(&input));
+    let listed_agents: Vec<_> =
+        agents.iter().filter(|entry| entry.agent.health != Health::Barred).cloned().collect();
+    let groups = compare_versions(&VersionInput { agents: &listed_agents, ..input });
     let upgrade_command = Installer::load(&api).await.upgrade_command();
     let items = groups.into_iter().map(|group| types::AgentVersion {
         cannot_run: sample_names(&group.unsupported_monitors),
