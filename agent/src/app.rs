@@ -46,7 +46,7 @@ async fn run_components<P: Prober>(
     prober: Arc<P>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let EnrolledHost { key, enrolment, listener } = host;
+    let EnrolledHost { key, enrolment, listener, state_dir_lock: _lock } = host;
     log_start(&enrolment, listener.local_addr()?);
 
     let state_dir = &config.state_dir;

@@ -93,6 +93,10 @@ pub const MAX_ASSIGNMENTS_FILE_BYTES: u64 = 160 * 1024 * 1024;
 pub const MAX_TIMESTAMP_MS: i64 = 1 << 52;
 /// Maximum size of a configuration, token or state file.
 pub const MAX_STATE_FILE_BYTES: u64 = 1024 * 1024;
+/// How long a starting agent waits for its predecessor to release the state directory.
+pub const STATE_DIR_LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time between attempts to lock the state directory.
+pub const STATE_DIR_LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Timeout for requests to the agent's local HTTP listener.
 pub const HEALTHCHECK_TIMEOUT: Duration = Duration::from_secs(3);
 

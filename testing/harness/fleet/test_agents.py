@@ -48,6 +48,14 @@ class Agents(FleetCase):
         stdout = agent.call("doctor").stdout
         self.assertRegex(stdout, r"FAIL standing +this agent is quarantined.*two hosts")
 
+    def test_second_agent_cannot_use_the_same_state_directory(self):
+        self.start_control_plane()
+        agent = self.installation.connect_agent("here")
+        second_agent = self.installation.new_agent()
+        second_agent.configure({"state_dir": str(agent.state_dir)})
+        self.assertIn("another agent is already using", second_agent.run("run", code=1))
+        self.wait_for_new_result(self.create_monitor("shop"), 10, "a result")
+
     def test_assignments_are_resent_after_failed_save(self):
         self.start_control_plane()
         agent = self.installation.new_agent()
