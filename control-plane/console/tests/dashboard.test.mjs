@@ -51,6 +51,17 @@ const problemTitles = (overrides) =>
     ({ title }) => title,
   );
 
+test("a region's outage never shows the start time of a warning", () => {
+  const differences = ["09:02", "09:00"].map((since) => ({ kind: "failing", region: "eu", since }));
+  const startTime = (...items) =>
+    makeRegions({ items, differences }).find(({ name }) => name === "eu").since;
+  assert.equal(startTime(makeMonitor("a", "down", 20), makeMonitor("b", "down", 20)), "09:00");
+  assert.equal(
+    startTime(makeMonitor("a", "down", 20), makeMonitor("b", "degraded", 20)),
+    undefined,
+  );
+});
+
 test("unacknowledged outages precede acknowledged outages and warnings", () => {
   const incidents = [
     makeIncident("slow", "degraded"),

@@ -82,6 +82,26 @@ pub async fn set_difference(
     tx.execute(SQL, params![organisation_id, monitor_id, difference]).await.map(drop)
 }
 
+/// Updates the stored differences, which identify regions by name.
+pub(crate) async fn rename_region(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    old_name: &str,
+    new_name: &str,
+) -> Result<(), StoreError> {
+    const SQL: &str = "SELECT monitor_id FROM comparisons
+        WHERE organisation_id = $1 AND difference IS NOT NULL";
+    let monitor_ids =
+        tx.fetch_as(SQL, params![organisation_id], |row| row.get("monitor_id")).await?;
+    for (monitor_id, mut difference) in load_differences(tx, organisation_id, monitor_ids).await? {
+        if let Some(value) = difference.values_by_region.remove(old_name) {
+            difference.values_by_region.insert(new_name.to_owned(), value);
+            set_difference(tx, organisation_id, monitor_id, Some(&difference)).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Selects which of a monitor's checks are compared.
 #[derive(Debug, Clone, Copy)]
 pub struct ComparisonFilter {

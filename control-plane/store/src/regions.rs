@@ -183,6 +183,7 @@ pub async fn rename(
     tx.execute(UPDATE_REGION, params![organisation, region.id, new_name]).await?;
     tx.execute(INSERT_FORMER_NAME, params![organisation, region.id, &region.name, now]).await?;
     crate::fallback::rename_region(tx, organisation, &region.name, new_name, now).await?;
+    crate::comparisons::rename_region(tx, organisation, &region.name, new_name).await?;
     tx.execute(UPDATE_SUBJECT_NAMES, params![organisation, region.id.to_string(), new_name])
         .await?;
     let [old_json, new_json] =

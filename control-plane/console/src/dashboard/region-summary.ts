@@ -93,12 +93,12 @@ function summariseRegion(
     .sort()
     .at(-1);
 
-  const findDifference = (kind: string): RegionDifference | undefined =>
-    differences.find(
+  const findDifferences = (kind: string): RegionDifference[] =>
+    differences.filter(
       (difference) => difference.kind === kind && (difference.region ?? name) === name,
     );
 
-  const slowdown = findDifference("slow");
+  const [slowdown] = findDifferences("slow");
   const upCountText = isComplete ? `${up.toLocaleString()} up` : "";
   if (offlineAgents.length > 0 && offlineAgents.length === regionAgents.length) {
     return {
@@ -110,12 +110,14 @@ function summariseRegion(
     };
   }
   if (down > 0) {
+    const startTimes = findDifferences("failing").map((difference) => difference.since);
     return {
       name,
       state: "down",
       headline: `${down.toLocaleString()} down`,
       detail: upCountText,
-      since: findDifference("failing")?.since,
+      // Warnings are also listed as "failing", so their start times can't be told apart.
+      since: degraded === 0 ? startTimes.sort()[0] : undefined,
     };
   }
   if (failing > 0) {

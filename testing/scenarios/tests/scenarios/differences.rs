@@ -76,6 +76,8 @@ async fn detects_differences_between_regions() -> Result<()> {
 
     check_delayed_alert(&testbed, https_spec("body")).await?;
 
+    check_region_rename(&testbed, &body).await?;
+
     divergent_agents.converge();
     for monitor in [&certificate, &version, &body, &dns_answers] {
         testbed.wait_until_up(monitor, 3, TIMEOUT).await?;
@@ -98,6 +100,17 @@ async fn check_delayed_alert(testbed: &Testbed, mut spec: Value) -> Result<()> {
     let listed: Value = testbed.client.get("region-differences?monitor=rollout").await?;
     let item = &listed["items"][0];
     ensure!(item["kind"] == "mismatch" && item["region"] == "us-east", "{listed}");
+    Ok(())
+}
+
+/// Checks that the differing region keeps its mismatch when it is renamed.
+async fn check_region_rename(testbed: &Testbed, monitor: &str) -> Result<()> {
+    let _: Value = testbed.client.patch("regions/us-east", &json!({ "name": "virginia" })).await?;
+    let listed: Value = testbed.client.get("region-differences?monitor=body").await?;
+    ensure!(listed["items"][0]["region"] == "virginia", "{listed}");
+
+    let _: Value = testbed.client.patch("regions/virginia", &json!({ "name": "us-east" })).await?;
+    ensure!(testbed.monitor_incidents(monitor).await?.len() == 1, "the mismatch was reopened");
     Ok(())
 }
 
