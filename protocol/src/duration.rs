@@ -59,8 +59,8 @@ impl std::str::FromStr for Span {
             return Err(SpanError::NoUnit);
         }
 
-        let span: jiff::Span =
-            text.to_ascii_lowercase().parse().map_err(|_| SpanError::Unreadable)?;
+        let text = text.to_ascii_lowercase().replace(char::is_whitespace, " ");
+        let span: jiff::Span = text.parse().map_err(|_| SpanError::Unreadable)?;
         // This rejects months and years, which have no fixed length.
         let duration = span
             .to_duration(jiff::SpanRelativeTo::days_are_24_hours())
@@ -176,6 +176,7 @@ mod tests {
             ("30sec", 30_000),
             ("30 Seconds", 30_000),
             ("1 min", 60_000),
+            ("1\u{a0}min", 60_000),
             ("0.5m", 30_000),
             ("1.5s", 1_500),
             ("1h30m", 5_400_000),

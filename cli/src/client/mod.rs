@@ -17,7 +17,7 @@ use hyperverge_api_types::{
     RefreshRequest, TokenPair,
 };
 use hyperverge_protocol::problem::FieldProblem;
-use hyperverge_trust::{Roots, TlsProblem, Verifier};
+use hyperverge_trust::{Roots, TlsProblem, Verifier, parse_certificates};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -564,9 +564,9 @@ fn tls_hint(error: &reqwest::Error) -> String {
 pub(crate) fn read_ca_certificates(file: &Path) -> anyhow::Result<Vec<reqwest::Certificate>> {
     let name = file.display();
     let pem = read_ca_file(file)?;
-    let certificates = reqwest::Certificate::from_pem_bundle(&pem).unwrap_or_default();
-    anyhow::ensure!(!certificates.is_empty(), "{name} does not contain a PEM certificate");
-    Ok(certificates)
+    let certificates = parse_certificates(&pem)
+        .with_context(|| format!("{name} does not contain a PEM certificate"))?;
+    certificates.iter().map(|der| Ok(reqwest::Certificate::from_der(der)?)).collect()
 }
 
 /// Converts an error response to a `ClientError`, using an excerpt of the body if it isn't a

@@ -1,9 +1,9 @@
 //! Parses a YAML or JSON resource file. In string fields, values such as `1.10` are preserved
 //! verbatim instead of being parsed as numbers.
 
+use crate::resource::parse::normalise_assertion;
 use hyperverge_import::minimal::FREE_FORM_FIELDS;
 use hyperverge_import::{Json, for_each_string, normalise_spaces, quote_numbers};
-use hyperverge_platform::text::normalise_unquoted_spaces;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
@@ -76,12 +76,7 @@ fn normalise_assertions(section: &mut Value) {
     section.as_array_mut().into_iter().flatten().for_each(normalise_assertions);
     for (name, value) in section.as_object_mut().into_iter().flatten() {
         match name.as_str() {
-            "assert" => for_each_string(value, &mut |source| {
-                // Whether a backslash escapes a quote depends on the kind of string.
-                if !source.contains("\\'") && !source.contains("\\\"") {
-                    *source = normalise_unquoted_spaces(source);
-                }
-            }),
+            "assert" => for_each_string(value, &mut |source| *source = normalise_assertion(source)),
             "warn" | "flow" | "steps" | "monitor" | "Monitor" => normalise_assertions(value),
             _ => {}
         }

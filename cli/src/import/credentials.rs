@@ -37,6 +37,12 @@ pub(super) fn are_present(fields: &Value, key_names: &BTreeSet<String>) -> bool 
         || parse_channel(&fields).is_some_and(|config| redact_channel(&config) != config)
 }
 
+/// Returns `true` if `text` contains one of the source's credentials, for example in a URL's path.
+pub(super) fn appear_in(text: &str, imported: &ImportOutput) -> bool {
+    let mut values = imported.credential_values.iter();
+    values.any(|value| value.len() >= MIN_PARTIAL_MATCH_BYTES && text.contains(value))
+}
+
 /// Returns `true` if the imported monitors use any of `values` as a credential.
 pub(super) fn include_any(imported: &ImportOutput, values: &[&str]) -> bool {
     let contains = |text: &str, part: &str| {

@@ -99,8 +99,11 @@ pub(super) fn write(
         paused_count += usize::from(
             file.fields["kind"] == "Monitor" && file.fields["enabled"] == false && !is_removed,
         );
-        for_each_string(&mut file.fields, &mut |text| variables.extend(required_variables(text)));
-        let has_credentials = credentials::are_present(&file.fields, &imported.key_names);
+        let mut has_credentials = credentials::are_present(&file.fields, &imported.key_names);
+        for_each_string(&mut file.fields, &mut |text| {
+            variables.extend(required_variables(text));
+            has_credentials |= credentials::appear_in(text, imported);
+        });
         any_has_credentials |= has_credentials;
         if let Some(dir) = output_dir {
             save(dir, &file, has_credentials)?;

@@ -62,14 +62,14 @@ pub(crate) const CHECK_FLAGS: &[Flag] = &[
             "accepted-status-codes",
         ]),
     Flag::new("assert", "EXPRESSION", "Assertion on the response. Can be repeated")
-        .format(Format::Repeated(parse::text)),
+        .format(Format::Repeated(parse::assertion)),
     Flag::new(
         "warn-assert",
         "EXPRESSION",
         "Assertion that warns instead of failing. Can be repeated",
     )
     .field("warn.assert")
-    .format(Format::Repeated(parse::text)),
+    .format(Format::Repeated(parse::assertion)),
     Flag::new(
         "max-response-time",
         "DURATION",

@@ -5,10 +5,24 @@ use crate::syntax::UsageError;
 use crate::times;
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::notification::Labels;
+use hyperverge_platform::text::normalise_unquoted_spaces;
 use serde_json::{Number, Value, json};
 
 pub(crate) fn text(_flag: &str, text: &str) -> Result<Value> {
     Ok(json!(text))
+}
+
+pub(crate) fn assertion(_flag: &str, text: &str) -> Result<Value> {
+    Ok(json!(normalise_assertion(text)))
+}
+
+/// Replaces the no-break spaces between the tokens of an assertion.
+pub(crate) fn normalise_assertion(source: &str) -> String {
+    // Whether a backslash escapes a quote depends on the kind of string.
+    if source.contains("\\'") || source.contains("\\\"") {
+        return source.to_owned();
+    }
+    normalise_unquoted_spaces(source)
 }
 
 pub(crate) fn uppercase(_flag: &str, text: &str) -> Result<Value> {

@@ -39,6 +39,8 @@ pub(super) struct Draft {
     pub(super) secrets: BTreeMap<String, String>,
     /// The headers and query parameters that the source declares as API keys.
     pub(super) key_names: BTreeSet<String>,
+    /// The values of variables such as `apiToken`, which may be used in any part of a request.
+    pub(super) credential_values: BTreeSet<String>,
     /// The JSON Schema written to `warn.schema`. Stored outside `spec`, which is cloned repeatedly
     /// while removing defaults.
     pub(super) schema: Option<Value>,
@@ -107,6 +109,7 @@ impl Draft {
             variable_fields: BTreeMap::new(),
             secrets: BTreeMap::new(),
             key_names: BTreeSet::new(),
+            credential_values: BTreeSet::new(),
             schema: None,
         }
     }

@@ -28,6 +28,8 @@ pub struct ImportOutput {
     pub approved_writes: Vec<WriteApproval>,
     /// The headers and query parameters that the source declares as API keys.
     pub key_names: BTreeSet<String>,
+    /// The values of variables such as `apiToken`, which may be used in any part of a request.
+    pub credential_values: BTreeSet<String>,
     /// The number of entries that were left out entirely.
     skipped_count: usize,
     monitor_names: UniqueNames,
@@ -225,6 +227,7 @@ impl ImportOutput {
         let name = self.monitor_names.allocate(&slugify(name), '-');
         draft.spec.name.clone_from(&name);
         self.key_names.append(&mut draft.key_names);
+        self.credential_values.append(&mut draft.credential_values);
         self.record_destinations(&draft.spec);
         let monitor = PackedMonitor::new(draft);
         if monitor.is_too_deep() {

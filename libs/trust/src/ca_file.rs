@@ -31,6 +31,9 @@ pub enum PemError {
 /// Parses all certificates in `pem`. Returns `None` if any is malformed, or if there are none or
 /// too many.
 pub fn parse_certificates(pem: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
+    // Comments between the certificates may be in an encoding that can't be decoded.
+    let text = hyperverge_platform::text::decode(pem);
+    let pem = text.as_ref().map_or(pem, String::as_bytes);
     let certificates: Result<Vec<_>, _> =
         CertificateDer::pem_slice_iter(pem).take(MAX_CERTIFICATES + 1).collect();
     certificates.ok().filter(|certs| (1..=MAX_CERTIFICATES).contains(&certs.len()))

@@ -127,6 +127,15 @@ mod tests {
     }
 
     #[test]
+    fn ca_file_saved_on_windows_is_read() {
+        let pem = format!("\u{feff}{}", generate_ca_pem().replace('\n', "\r\n"));
+        let utf16: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [pem.as_bytes(), &utf16] {
+            assert_eq!(Roots::default().with_pem(bytes).expect("a CA").custom_roots().len(), 1);
+        }
+    }
+
+    #[test]
     fn duplicate_ca_is_added_once() {
         let first = generate_ca_pem();
         let second = generate_ca_pem();

@@ -345,6 +345,9 @@ class Files(FleetCase):
         for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
             (self.repository / path).write_text(text.replace(" ", "\xa0"), encoding, newline="\r\n")
             self.assertEqual(self.apply("all")["unchanged"], 1, encoding)
+        assertion = "response.status != 500"
+        self.run_cli("monitors", "edit", "shop", "--assert", assertion.replace(" ", "\xa0"))
+        self.assertEqual(self.api.call("GET", "monitors/shop")["assert"], [assertion])
 
         (self.repository / "all/failed-export.yaml").write_bytes(b"\xff\xfe")
         self.assertIn("is empty", self.run_cli("diff", "-f", "all", "--prune", codes=[5]).stderr)
@@ -415,6 +418,18 @@ class Files(FleetCase):
             self.assertCountEqual(re.findall(r"contains credentials: out/(\S+)", report), private)
             stems = [re.sub(r"-\w+\.secret\.yaml", "", name) for name in private]
             self.assertCountEqual(stems, [".import-shop.yaml", *expected])
+
+    def test_postman_import_protects_a_token_in_a_path(self):
+        items = [
+            {"name": name, "request": {"url": f"http://{UNUSED_ADDRESS}/{path}"}}
+            for name, path in (("bot", "bot{{apiToken}}/me"), ("health", "health"))
+        ]
+        variables = [{"key": "apiToken", "value": "sesame-a"}]
+        collection = {"info": {"name": "shop"}, "variable": variables, "item": items}
+        source = self.write("shop.json", collection)
+        report = self.run_cli("import", "postman", source, "--into", "out").stderr
+        self.assertEqual(re.findall(r"contains credentials: out/(\S+)", report), ["shop-bot.yaml"])
+        self.assertEqual((self.repository / "out/shop-bot.yaml").stat().st_mode & 0o777, 0o600)
 
     def test_openapi_object_parameter_is_sent_in_its_style(self):
         properties = {"q": {"type": "string"}, "size": {"default": 5}, "sort": {"type": "array"}}

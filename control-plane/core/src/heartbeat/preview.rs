@@ -33,6 +33,7 @@ const PREVIEW_AGENTS: &[&str] = &[
     "microsoftpreview",
     "ms-office",
     "nextcloud opengraph crawler",
+    "nextcloud server crawler",
     "notionembedder",
     "pinterestbot",
     "redditbot",

@@ -181,6 +181,7 @@ fn without_query(url: &str) -> &str {
 fn merge_request_draft(monitor: &mut Draft, request: &Draft) {
     monitor.secrets.extend(request.secrets.clone());
     monitor.key_names.extend(request.key_names.iter().cloned());
+    monitor.credential_values.extend(request.credential_values.iter().cloned());
     monitor.notes.extend(&request.notes);
     monitor.missing_values.extend(request.missing_values.iter().cloned());
     monitor.warnings.extend(request.warnings.iter().cloned());

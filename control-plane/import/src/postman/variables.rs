@@ -205,8 +205,10 @@ impl<'a> Variables<'a> {
                     continue;
                 }
                 Some(Variable::Known(value)) if value != "" || !(is_credential || is_secret) => {
+                    let text = values::to_unquoted_string(&value);
                     draft.notes.extend(is_secret.then_some(PLAINTEXT_SECRET_NOTE));
-                    values::to_unquoted_string(&value)
+                    draft.credential_values.extend(is_secret.then(|| text.clone()));
+                    text
                 }
                 Some(Variable::Generated(text)) => {
                     self.sent_random_values.extend(text.contains("{{$").then(|| name.to_owned()));
