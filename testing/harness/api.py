@@ -7,7 +7,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from .clock import HarnessError, format_timestamp
-from .limits import REQUEST_TIMEOUT
+from .limits import ON_DEMAND_CHECK_TIMEOUT, REQUEST_TIMEOUT
 from .responses import History, Incident, StatusPage, UptimeReportRow
 from .spans import Span
 
@@ -26,7 +26,9 @@ class Api:
         headers = {"authorization": f"Bearer {self.token}"} if self.token else {}
         if body is not None:
             headers["content-type"] = "application/json"
-        connection = HTTPConnection(self.address, timeout=REQUEST_TIMEOUT)
+        runs_checks = path.endswith(("/check", "/checks", "/tests"))
+        timeout = ON_DEMAND_CHECK_TIMEOUT if runs_checks else REQUEST_TIMEOUT
+        connection = HTTPConnection(self.address, timeout=timeout)
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()

@@ -10,6 +10,8 @@ SERVER_STALL_THRESHOLD_SECONDS = 0.5
 
 WAIT_TIMEOUT = 90.0
 REQUEST_TIMEOUT = 30.0
+# An on-demand check can wait up to 27 seconds for its turn before it starts.
+ON_DEMAND_CHECK_TIMEOUT = 60.0
 START_TIMEOUT = 90.0
 STOP_TIMEOUT = 40.0
 # How long to wait for the control plane to report correct results. After a crash, an agent can take
