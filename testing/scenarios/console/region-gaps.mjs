@@ -11,7 +11,7 @@ import {
   signInAsOwner,
 } from "./browser.mjs";
 
-const CAUSE_LABELS = { dns: "DNS", tls: "TLS", wait: "waiting", transfer: "download" };
+const CAUSE_LABELS = { dns: "DNS", tls: "TLS", wait: "waiting" };
 
 const { situations } = await json(process.stdin);
 const page = await signInAsOwner();
