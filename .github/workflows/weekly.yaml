@@ -41,6 +41,7 @@ jobs:
           - kills
           - kubernetes
           - logins
+          - long-tests
           - notifications
           - packet-loss
           - pairs
