@@ -14,6 +14,9 @@ const {
 const { differingResponseProperties, hasNonNetworkCause } = (
   await runnerImport("./src/regions/gaps.ts")
 ).module;
+const { differenceSeverity, isMismatchObscured } = (
+  await runnerImport("./src/regions/difference-states.ts")
+).module;
 const { incidentBadge, incidentState, formatDecisionReasons, pingsDuringIncident } = (
   await runnerImport("./src/incidents/summary.ts")
 ).module;
@@ -46,6 +49,40 @@ const makeStats = (region, overrides) => ({
 });
 
 const makeGap = (...causes) => ({ extra: 720, causes: causes.map((cause) => ({ cause })) });
+
+const UP = { state: "up" };
+const WARNING = { state: "degraded", reason: "assertion" };
+const MISMATCH = { state: "degraded", reason: "body_differs" };
+
+const makeBoard = (...seats) => ({
+  regions: ["paris", "sydney", "virginia"],
+  items: new Map([["shop", { seats }]]),
+});
+
+const makeDifference = (kind, cause, overrides) => ({
+  kind,
+  cause,
+  region: "sydney",
+  monitors: [{ id: "shop" }],
+  monitor_count: 1,
+  ...overrides,
+});
+
+test("a warning in one region is not shown as an outage", () => {
+  const severity = (board, overrides) =>
+    differenceSeverity(makeDifference("failing", "assertion", overrides), board);
+
+  assert.equal(severity(makeBoard(UP, WARNING, UP)), "degraded");
+  assert.equal(severity(makeBoard(UP, { state: "down" }, UP)), "down");
+  assert.equal(severity(makeBoard(UP, WARNING, UP), { monitor_count: 51 }), "down");
+  assert.equal(severity(null), "down");
+});
+
+test("a mismatch is listed beside its incident if a region also has a warning", () => {
+  const mismatch = makeDifference("mismatch", "body_differs");
+  assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, WARNING, MISMATCH)), true);
+  assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, MISMATCH, null)), false);
+});
 
 test("distance alone is not highlighted", () => {
   const gradeAndHighlight = (gap) => {

@@ -6,6 +6,7 @@ import { now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
 import type { BoardCounts, Incident, PageIncident, RegionDifference } from "../api/types";
 import { formatError } from "../errors";
+import { isMismatchObscured } from "../regions/difference-states";
 import { DifferenceList, SinceTime } from "../regions/differences";
 import { isOutlier } from "../regions/gaps";
 import { href } from "../routes";
@@ -52,12 +53,14 @@ export function StatusBanners({
 
   // Avoid reporting a problem twice. If the visible banners already cover all affected monitors,
   // hide the region's failure or response mismatch.
-  const isCoveredByBanners = ({ kind, monitors }: RegionDifference): boolean => {
+  const isCoveredByBanners = (difference: RegionDifference): boolean => {
+    const { kind, monitors } = difference;
     const banners = problems
       .slice(0, MAX_BANNERS)
       .filter(({ isOutage }) => isOutage || monitors.length === 1);
     return (
-      (kind === "failing" || kind === "mismatch") &&
+      (kind === "failing" ||
+        (kind === "mismatch" && !isMismatchObscured(difference, live.value))) &&
       monitors.every(({ id }) => banners.some(({ subjectIds }) => subjectIds?.includes(id)))
     );
   };

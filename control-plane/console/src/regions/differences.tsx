@@ -2,7 +2,7 @@
 import { Gauge } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { titleOf } from "../api/board";
+import { firstPage, live, titleOf } from "../api/board";
 import { now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageRegionDifference, RegionDifference } from "../api/types";
@@ -10,6 +10,7 @@ import { formatError } from "../errors";
 import { href, monitorHref, regionHref } from "../routes";
 import { fullWithSeconds, plural, stamp } from "../time";
 import { Glyph } from "../parts/glyph";
+import { differenceSeverity } from "./difference-states";
 import { isOutlier } from "./gaps";
 
 const REFRESH_SECONDS = 5;
@@ -60,9 +61,6 @@ const describeOtherRegions = ({ kind, monitor_count, elsewhere }: RegionDifferen
     ? `${elsewhere} Response times shown are for a typical monitor.`
     : elsewhere;
 
-const differenceSeverity = ({ kind }: RegionDifference): "down" | "degraded" =>
-  kind === "failing" ? "down" : "degraded";
-
 interface DifferenceListProps {
   loaded: Loaded<PageRegionDifference>;
   /** Differences beyond this limit are hidden behind a "Show more" button. */
@@ -87,18 +85,19 @@ export function DifferenceList({
   if (!data || data.items.length === 0) return null;
 
   const hiddenCount = isExpanded ? 0 : data.items.length - maxVisible;
+  const board = live.value ?? firstPage.value;
 
   return (
     <ul class="differences" aria-label="Differences between regions">
       {data.items.slice(0, isExpanded ? undefined : maxVisible).map((difference) => (
         <li
           key={differenceKey(difference)}
-          class={isOutlier(difference) ? "outlier" : differenceSeverity(difference)}
+          class={isOutlier(difference) ? "outlier" : differenceSeverity(difference, board)}
         >
           {isOutlier(difference) ? (
             <Gauge role="img" aria-label="Outlier" />
           ) : (
-            <Glyph state={differenceSeverity(difference)} />
+            <Glyph state={differenceSeverity(difference, board)} />
           )}
           <div>
             <p>
