@@ -14,7 +14,7 @@ const {
 const { differingResponseProperties, hasNonNetworkCause } = (
   await runnerImport("./src/regions/gaps.ts")
 ).module;
-const { differenceSeverity, isMismatchObscured } = (
+const { differenceSeverity, isMismatchObscured, markMismatches } = (
   await runnerImport("./src/regions/difference-states.ts")
 ).module;
 const { incidentBadge, incidentState, formatDecisionReasons, pingsDuringIncident } = (
@@ -82,6 +82,20 @@ test("a mismatch is listed beside its incident if a region also has a warning", 
   const mismatch = makeDifference("mismatch", "body_differs");
   assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, WARNING, MISMATCH)), true);
   assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, MISMATCH, null)), false);
+});
+
+test("the grid singles out the region that differs from the majority", () => {
+  const board = makeBoard(MISMATCH, MISMATCH, WARNING);
+  const regions = board.regions.map((region) => makeStats(region, { state: "degraded" }));
+  const labels = (overrides) =>
+    markMismatches(
+      { monitor_id: "shop", regions },
+      [makeDifference("mismatch", "body_differs", overrides)],
+      board,
+    ).map((stats) => getCurrentProblem(stats)?.text);
+
+  assert.deepEqual(labels(), [undefined, "Mismatch now", "Degraded now"]);
+  assert.deepEqual(labels({ region: null }), Array(3).fill("Degraded now"));
 });
 
 test("distance alone is not highlighted", () => {

@@ -25,7 +25,7 @@ export function Regions(): JSX.Element {
     <Page title="Regions" actions={view === "compare" && hasRole("admin") && <a class="button main" href={href("/regions?view=agents")}>Add a region</a>}>
       <div class="filter"><Tabs label="View" value={view} options={VIEWS} choose={(chosen) => narrow({ view: chosen })} /></div>
       <div class="glance"><RegionTiles regions={regions} /></div>
-      {view === "compare" ? <><DifferenceList loaded={differences} /><RegionGrid /></> : <Fleet />}
+      {view === "compare" ? <><DifferenceList loaded={differences} /><RegionGrid differences={differences.data?.items ?? []} /></> : <Fleet />}
     </Page>
   );
 }

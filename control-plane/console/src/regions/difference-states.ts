@@ -1,6 +1,7 @@
 // Combines regional differences with the current state of each monitor's regions.
 import type { Live } from "../api/board";
-import type { BoardSeat, RegionDifference } from "../api/types";
+import type { BoardSeat, MonitorComparison, RegionDifference } from "../api/types";
+import type { RegionStats } from "./grading";
 
 const findRegionStatus = (
   board: Live | null,
@@ -31,3 +32,34 @@ export const isMismatchObscured = (
   monitors.some(({ id }) =>
     board?.items.get(id)?.seats.some((status) => status && status.reason !== cause),
   );
+
+/**
+ * Singles out the regions that differ from the majority. A mismatch degrades all of a monitor's
+ * regions, so the majority is shown as up unless it has another problem.
+ */
+export function markMismatches(
+  { monitor_id, regions }: MonitorComparison,
+  differences: RegionDifference[],
+  board: Live | null,
+): RegionStats[] {
+  const mismatches = differences.filter(({ kind, region }) => kind === "mismatch" && region);
+  const ownMismatches = mismatches.filter(({ monitors }) =>
+    monitors.some(({ id }) => id === monitor_id),
+  );
+  const cause = ownMismatches[0]?.cause;
+  if (!cause) return regions;
+
+  return regions.map((stats) => {
+    if (ownMismatches.some(({ region }) => region === stats.region)) {
+      return { ...stats, hasMismatch: true };
+    }
+
+    const mayBeUnlisted = mismatches.some(
+      ({ region, monitors, monitor_count }) =>
+        region === stats.region && monitor_count > monitors.length,
+    );
+    const isInMajority =
+      !mayBeUnlisted && findRegionStatus(board, monitor_id, stats.region)?.reason === cause;
+    return isInMajority && stats.state === "degraded" ? { ...stats, state: "up" } : stats;
+  });
+}

@@ -14,6 +14,11 @@ export type Metric = (typeof METRICS)[number];
 /** `none` means that there is no data, and `past` marks a slowdown that has ended. */
 export type Grade = "none" | "usual" | "past" | "notable" | "severe";
 
+export interface RegionStats extends RegionFigures {
+  /** Whether the region's response differs from that of most regions (`agree`). */
+  hasMismatch?: boolean;
+}
+
 export interface GradedValue {
   grade: Grade;
   text: string;
@@ -64,9 +69,10 @@ export function getCurrentProblem({
   state,
   slowdowns,
   failing_unconfirmed,
-}: RegionFigures): { state: State; text: string } | null {
+  hasMismatch,
+}: RegionStats): { state: State; text: string } | null {
   if (state === "down") return { state, text: "Down now" };
-  if (state === "degraded") return { state, text: "Degraded now" };
+  if (state === "degraded") return { state, text: hasMismatch ? "Mismatch now" : "Degraded now" };
   if (state !== "up") return { state: "unknown", text: "No data now" };
   if (failing_unconfirmed) return { state: "degraded", text: "Failing now" };
   return findOngoingSlowdown(slowdowns) ? { state: "degraded", text: "Slow now" } : null;

@@ -1,18 +1,20 @@
 // A grid that compares monitors across regions over a time range.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { titleOf } from "../api/board";
+import { live, titleOf } from "../api/board";
 import { now } from "../api/client";
-import type { MonitorComparison, RegionFigures } from "../api/types";
+import type { MonitorComparison, RegionDifference } from "../api/types";
 import {
   METRICS,
   type Metric,
+  type RegionStats,
   gradeRegion,
   describeSlowdown,
   getCurrentProblem,
   isAnomalous,
   latencyGapForMetric,
 } from "./grading";
+import { markMismatches } from "./difference-states";
 import { LatencyGapLabel } from "./gap-label";
 import { RegionComparison, GradedMetric, GradeLegend } from "./comparison";
 import { Glyph } from "../parts/glyph";
@@ -36,13 +38,19 @@ interface GridProps extends GridSettings {
   monitors: MonitorComparison[];
 }
 
-export function RegionGrid(): JSX.Element {
+export function RegionGrid({ differences }: { differences: RegionDifference[] }): JSX.Element {
   const Grid = useNarrow() ? MobileGrid : DesktopGrid;
+  const board = live.value;
+  const withMismatches = (monitor: MonitorComparison): MonitorComparison => ({
+    ...monitor,
+    regions: markMismatches(monitor, differences, board),
+  });
+
   return (
     <RegionComparison metrics={METRICS}>
       {(monitors, metric, range) => (
         <Card>
-          <Grid monitors={monitors} metric={metric} range={range} />
+          <Grid monitors={monitors.map(withMismatches)} metric={metric} range={range} />
           <GradeLegend metric={metric} />
           {monitors.some(({ regions }) =>
             regions.some((stats) => latencyGapForMetric(stats, metric)),
@@ -157,7 +165,7 @@ function MonitorTiles({
 
 interface RegionTileProps extends GridSettings {
   monitor: MonitorComparison;
-  stats: RegionFigures;
+  stats: RegionStats;
   variant: "named" | "roomy" | "dense";
 }
 
