@@ -11,7 +11,7 @@ const {
   mostAnomalousRegion,
   getCurrentProblem,
 } = (await runnerImport("./src/regions/grading.ts")).module;
-const { differingResponseProperties, hasNonNetworkCause } = (
+const { differingResponseProperties, isGapHighlighted } = (
   await runnerImport("./src/regions/gaps.ts")
 ).module;
 const { differenceSeverity, isMismatchObscured, markMismatches } = (
@@ -101,11 +101,16 @@ test("the grid singles out the region that differs from the majority", () => {
 test("distance alone is not highlighted", () => {
   const gradeAndHighlight = (gap) => {
     const stats = makeStats("sydney", { p50: 800, gap });
-    return [gradeRegion(stats, [stats, makeStats("paris")], "p50").grade, hasNonNetworkCause(gap)];
+    return [gradeRegion(stats, [stats, makeStats("paris")], "p50").grade, isGapHighlighted(gap)];
   };
   assert.deepEqual(gradeAndHighlight(makeGap("network")), ["usual", false]);
   assert.deepEqual(gradeAndHighlight(makeGap("network", "wait")), ["severe", true]);
-  assert.deepEqual(gradeAndHighlight(makeGap()), ["severe", false]);
+  assert.deepEqual(gradeAndHighlight(makeGap()), ["severe", true]);
+});
+
+test("a gap without a known cause is highlighted only if it exceeds a round trip", () => {
+  const highlights = [250, 800].map((extra) => isGapHighlighted({ extra, causes: [] }));
+  assert.deepEqual(highlights, [false, true]);
 });
 
 test("the charts focus on a slow backend rather than a distant region", () => {

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import type { RegionGap } from "../api/types";
 import { millis } from "../time";
-import { hasNonNetworkCause } from "./gaps";
+import { isGapHighlighted } from "./gaps";
 
 interface LatencyGapLabelProps {
   gap: RegionGap;
@@ -11,10 +11,7 @@ interface LatencyGapLabelProps {
 }
 
 export const LatencyGapLabel = ({ gap, isAbbreviated }: LatencyGapLabelProps): JSX.Element => (
-  <span
-    class={hasNonNetworkCause(gap) ? "region-gap actionable" : "region-gap"}
-    title={gap.summary}
-  >
+  <span class={isGapHighlighted(gap) ? "region-gap actionable" : "region-gap"} title={gap.summary}>
     {isAbbreviated ? `+${millis(gap.extra).replace(" ms", "")}` : gap.label}
   </span>
 );

@@ -3,6 +3,9 @@
 import type { LatestResponse, RegionDifference, RegionFigures, RegionGap } from "../api/types";
 import { plural } from "../time";
 
+/** A generous limit for one network round trip between any two regions. */
+export const MAX_ROUND_TRIP_MS = 400;
+
 /**
  * Whether the difference is that one region is consistently slower than the others. A region can be
  * slow permanently, so the console doesn't list this as a current problem.
@@ -13,8 +16,15 @@ export const isOutlier = ({ kind }: RegionDifference): boolean => kind === "outl
  * Whether part of a region's extra latency has a known cause other than network round trips. Slow
  * DNS is one example.
  */
-export const hasNonNetworkCause = (gap: RegionGap | null | undefined): boolean =>
+const hasNonNetworkCause = (gap: RegionGap | null | undefined): boolean =>
   gap?.causes.some(({ cause }) => cause !== "network") ?? false;
+
+/**
+ * Whether a gap deserves attention. Only HTTP timings reveal causes, so a gap without any cause is
+ * highlighted if it exceeds one network round trip.
+ */
+export const isGapHighlighted = (gap: RegionGap | null | undefined): boolean =>
+  gap?.causes.length === 0 ? gap.extra > MAX_ROUND_TRIP_MS : hasNonNetworkCause(gap);
 
 /**
  * Returns the region's extra latency compared with the fastest region. Returns 0 unless network

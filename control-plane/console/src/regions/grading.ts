@@ -4,7 +4,7 @@ import { greatest, group, median } from "d3-array";
 import type { RegionFigures, RegionGap, Slowdown } from "../api/types";
 import { exactMillis, millis, percent, span, stamp } from "../time";
 import { PHASE, PHASES, type State } from "../words";
-import { networkLatencyAllowanceMs, hasNonNetworkCause } from "./gaps";
+import { networkLatencyAllowanceMs, isGapHighlighted } from "./gaps";
 
 export const QUANTILES = ["p50", "p95", "p99"] as const;
 export type Quantile = (typeof QUANTILES)[number];
@@ -166,7 +166,7 @@ export function describeSlowdown({ slowdowns, p50 }: RegionFigures, now: number)
 }
 
 const compareByLatencyGap = (a: RegionFigures, b: RegionFigures): number =>
-  Number(hasNonNetworkCause(b.gap)) - Number(hasNonNetworkCause(a.gap)) ||
+  Number(isGapHighlighted(b.gap)) - Number(isGapHighlighted(a.gap)) ||
   (b.gap?.extra ?? 0) - (a.gap?.extra ?? 0);
 
 /**

@@ -16,6 +16,7 @@ import {
 } from "./grading";
 import { markMismatches } from "./difference-states";
 import { LatencyGapLabel } from "./gap-label";
+import { MAX_ROUND_TRIP_MS } from "./gaps";
 import { RegionComparison, GradedMetric, GradeLegend } from "./comparison";
 import { Glyph } from "../parts/glyph";
 import { Card, Scrolls } from "../parts/page";
@@ -238,7 +239,7 @@ const LatencyGapLegend = (): JSX.Element => (
     <span>
       “+” is the extra time compared with the fastest region. It is{" "}
       <span class="region-gap actionable">highlighted</span> if it has a cause other than the
-      network.
+      network, or exceeds {MAX_ROUND_TRIP_MS} ms without a known cause.
     </span>
   </p>
 );
