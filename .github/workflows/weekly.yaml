@@ -41,7 +41,6 @@ jobs:
           - kills
           - kubernetes
           - logins
-          - long-tests
           - notifications
           - packet-loss
           - pairs

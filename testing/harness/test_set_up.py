@@ -14,8 +14,6 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import pytest
-
 REPO_ROOT = Path(__file__).resolve().parents[2]
 HIDDEN_PROGRAM_PREFIXES = (
     "node",
@@ -110,7 +108,6 @@ class SetUpTest(unittest.TestCase):
         self.assertEqual(result.returncode, status, f"{script}\n{result.stdout}")
         return result.stdout
 
-    @pytest.mark.campaign
     def test_console_builds_without_node(self) -> None:
         self.copy_to_checkout("control-plane/console", "docs")
         # Simulate an interrupted download.
