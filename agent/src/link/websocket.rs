@@ -113,7 +113,9 @@ async fn open_tunnel(
 
     match proxy::connect(&mut stream, proxy, target).await {
         Ok(200..=299) => Ok(stream),
-        Ok(407) => Err(proxy_error("requires valid credentials (HTTP 407)".to_owned())),
+        Ok(status @ (401 | 407)) => {
+            Err(proxy_error(format!("requires valid credentials (HTTP {status})")))
+        }
         Ok(status) => Err(proxy_error(format!("returned HTTP {status} for {target}"))),
         Err(error) => Err(proxy_error(format!("failed to open a tunnel to {target}: {error}"))),
     }

@@ -154,10 +154,13 @@ impl Proxy {
         }
     }
 
-    /// Returns the failure for a 407 response from the proxy (RFC 9110, section 15.5.8).
-    pub(super) fn auth_failure(&self) -> Failure {
-        self.attribute_to_agent(self.failure("requires valid credentials (HTTP 407)"))
-            .before_target()
+    /// Returns the failure for a proxy that rejected the credentials with `status`. The standard
+    /// status is 407 (RFC 9110, section 15.5.8), but tinyproxy returns 401 for a wrong password.
+    pub(super) fn auth_failure(&self, status: u16) -> Failure {
+        self.attribute_to_agent(
+            self.failure(&format!("requires valid credentials (HTTP {status})")),
+        )
+        .before_target()
     }
 
     /// Connects to the proxy and, unless it forwards requests, opens a tunnel to `target`.
@@ -260,7 +263,7 @@ impl Proxy {
         let head = self.read_head(stream).await?;
         match parse_status(&head) {
             Some(200..=299) => Ok(()),
-            Some(407) => Err(self.auth_failure()),
+            Some(status @ (401 | 407)) => Err(self.auth_failure(status)),
             Some(403) if self.is_host_proxy => {
                 let failure =
                     self.failure("configured for this agent blocked the target (HTTP 403)");

@@ -9,7 +9,7 @@ use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
 use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
-use ::http::header::WWW_AUTHENTICATE;
+use ::http::header::{PROXY_AUTHENTICATE, WWW_AUTHENTICATE};
 use ::http::response::Parts;
 use hyperverge_agent_core::secrets::{sanitise_headers, secrets_in_headers};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
@@ -76,10 +76,10 @@ impl HttpProbe {
             let head = result?;
             record_status_line(&head, observation);
 
-            if head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
+            if is_proxy_challenge(&head)
                 && let Some(proxy) = proxy.filter(|proxy| proxy.forwards_requests(&hop.target))
             {
-                return Err(proxy.auth_failure());
+                return Err(proxy.auth_failure(head.status.as_u16()));
             }
             if let Some(auth_session) = auth_session {
                 let challenges = auth_challenges(&head).filter(|_| hop.authorization.is_none());
@@ -191,4 +191,12 @@ fn auth_challenges(head: &Parts) -> Option<String> {
     let values =
         head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
     (head.status == StatusCode::UNAUTHORIZED).then(|| values.collect::<Vec<_>>().join(", "))
+}
+
+/// Returns `true` if a proxy rejected a forwarded request's credentials. A 401 response without
+/// `Proxy-Authenticate` may be the target's.
+fn is_proxy_challenge(head: &Parts) -> bool {
+    head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
+        || (head.status == StatusCode::UNAUTHORIZED
+            && head.headers.contains_key(PROXY_AUTHENTICATE))
 }

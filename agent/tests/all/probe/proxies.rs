@@ -252,6 +252,7 @@ async fn http_proxy_errors_are_attributed_to_proxy() {
     let oversized_response = format!("HTTP/1.1 200 OK\r\nX: {}", "x".repeat(20_000));
     for (response, expected) in [
         (http_response("407 Authenticate", "", ""), "requires valid credentials (HTTP 407)"),
+        (http_response("401 Unauthorized", "", ""), "requires valid credentials (HTTP 401)"),
         (http_response("403 Forbidden", "", "no"), "returned HTTP 403 for the CONNECT request"),
         (http_response("502 Bad Gateway", "", ""), "returned HTTP 502 for the CONNECT request"),
         (b"HTTP/1.1 200 OK\r\n\r\nand more".to_vec(), "sent an invalid response"),
@@ -271,6 +272,16 @@ async fn http_proxy_errors_are_attributed_to_proxy() {
     let proxy = Server::with_response(http_response("407 Authenticate", "", "")).await;
     let observation = check("http://far.test/", via_proxy("http", &proxy, json!({}))).await;
     assert_failed(&observation, Reason::Proxy);
+}
+
+#[tokio::test]
+async fn forwarded_401_is_a_proxy_failure_only_with_a_proxy_challenge() {
+    for (header, is_proxy_failure) in [("Proxy-Authenticate", true), ("WWW-Authenticate", false)] {
+        let headers = format!("{header}: Basic realm=\"a\"\r\n");
+        let proxy = Server::with_response(http_response("401 Unauthorized", &headers, "")).await;
+        let observation = check("http://far.test/", via_proxy("http", &proxy, json!({}))).await;
+        assert_eq!(observation.reason == Some(Reason::Proxy), is_proxy_failure, "{header}");
+    }
 }
 
 #[tokio::test]

@@ -41,8 +41,8 @@ impl Connector {
         let status = tokio::time::timeout(DELIVERY_CONNECT_TIMEOUT, request).await;
         let reason = match status.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
             Ok(200..=299) => return Ok(stream),
-            Ok(407) => {
-                "returned HTTP 407: check the username and password in [egress] proxy".to_owned()
+            Ok(status @ (401 | 407)) => {
+                format!("returned HTTP {status}: check the username and password in [egress] proxy")
             }
             Ok(status) => format!("returned HTTP {status} for {target}"),
             Err(error) => format!("could not open a tunnel to {target}: {error}"),
