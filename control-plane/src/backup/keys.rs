@@ -28,7 +28,7 @@ impl EncryptedKeys {
         let salt = clock::rng().random::<[u8; 16]>().to_vec();
         let plaintext = serde_json::to_vec(keys).expect("texts become JSON");
         let ciphertext = seal::encrypt(
-            &derive_key(passphrase, &salt),
+            &derive_key(passphrase.as_bytes(), &salt),
             ENCRYPTION_CONTEXT,
             &plaintext,
             &mut clock::rng(),
@@ -42,21 +42,22 @@ impl EncryptedKeys {
         if self.salt.len() < argon2::MIN_SALT_LEN {
             return Err(DecryptError::AuthenticationFailed);
         }
-        let decrypt_with = |passphrase: &Passphrase| {
-            seal::decrypt(&derive_key(passphrase, &self.salt), ENCRYPTION_CONTEXT, &self.ciphertext)
+        let decrypt_with = |candidate: &String| {
+            let key = derive_key(candidate.as_bytes(), &self.salt);
+            seal::decrypt(&key, ENCRYPTION_CONTEXT, &self.ciphertext).ok()
         };
-        let plaintext = decrypt_with(passphrase)
-            .or_else(|_| decrypt_with(&passphrase.with_byte_order_mark()))?;
+        let plaintext = passphrase.candidates().iter().find_map(decrypt_with);
+        let plaintext = plaintext.ok_or(DecryptError::AuthenticationFailed)?;
         serde_json::from_slice(&plaintext).map_err(|_| DecryptError::AuthenticationFailed)
     }
 }
 
-fn derive_key(passphrase: &Passphrase, salt: &[u8]) -> [u8; 32] {
+fn derive_key(passphrase: &[u8], salt: &[u8]) -> [u8; 32] {
     let mut key = [0; 32];
     let params = Params::new(ARGON2_MEMORY_KIB, ARGON2_PASSES, ARGON2_LANES, Some(key.len()))
         .expect("good parameters");
     Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
-        .hash_password_into(passphrase.as_bytes(), salt, &mut key)
+        .hash_password_into(passphrase, salt, &mut key)
         .expect("the salt and the passphrase have a length that Argon2 takes");
     key
 }
@@ -79,8 +80,12 @@ mod tests {
     #[test]
     fn old_backup_whose_passphrase_had_a_byte_order_mark_is_decrypted() {
         let keys = Keys::generate(&mut clock::rng()).encode().unwrap();
-        let passphrase = Passphrase::new("\u{feff}correct horse battery").unwrap();
-        let encrypted = EncryptedKeys::encrypt(&keys, &passphrase.with_byte_order_mark());
+        let salt = vec![0; 16];
+        let key = derive_key("\u{feff}correct horse battery".as_bytes(), &salt);
+        let plaintext = serde_json::to_vec(&keys).unwrap();
+        let ciphertext = seal::encrypt(&key, ENCRYPTION_CONTEXT, &plaintext, &mut clock::rng());
+        let encrypted = EncryptedKeys { salt, ciphertext };
+        let passphrase = Passphrase::new("correct horse battery").unwrap();
         assert_eq!(encrypted.decrypt(&passphrase), Ok(keys));
     }
 }

@@ -3,9 +3,13 @@
 //! The sources, in order of precedence, are `--passphrase-file`, `HYPERVERGE_BACKUP_PASSPHRASE`,
 //! `HYPERVERGE_BACKUP_PASSPHRASE_FILE`, the `backup.passphrase` setting, standard input if it isn't
 //! a terminal, and an interactive prompt.
+//!
+//! `--passphrase-file` uses a file's first line, whereas the setting uses the whole file without
+//! surrounding whitespace. Existing backups depend on both, so a restore tries both.
 
 use hyperverge_control_base::limits::{PASSPHRASE_MAX_BYTES, PASSPHRASE_MIN_CHARS};
 use hyperverge_control_base::settings::Secret;
+use hyperverge_platform::text::decode;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use std::fs::File;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
@@ -13,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 const VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE";
 const PASSPHRASE_FILE_ENV: &str = "HYPERVERGE_BACKUP_PASSPHRASE_FILE";
+const SETTING_FILE_ENV: &str = "HYPERVERGE_BACKUP__PASSPHRASE_FILE";
 const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Enough for the longest passphrase in UTF-16.
 const MAX_FILE_BYTES: u64 = 4 * PASSPHRASE_MAX_BYTES as u64;
@@ -42,12 +47,17 @@ pub enum PassphraseError {
 
 /// The passphrase used to encrypt the keys in a backup.
 #[derive(Clone)]
-pub struct Passphrase(String);
+pub struct Passphrase {
+    text: String,
+    /// The unmodified input that `text` was taken from.
+    source: Vec<u8>,
+}
 
 impl Passphrase {
     /// Validates the length of `text`, after removing a byte order mark and one trailing line
     /// ending.
     pub fn new(text: &str) -> Result<Self, PassphraseError> {
+        let source = text.as_bytes().to_vec();
         let text = text.trim_start_matches(BYTE_ORDER_MARK);
         let text = text.strip_suffix('\n').unwrap_or(text);
         let text = text.strip_suffix('\r').unwrap_or(text);
@@ -55,7 +65,7 @@ impl Passphrase {
             "" => Err(PassphraseError::Missing),
             _ if text.len() > PASSPHRASE_MAX_BYTES => Err(PassphraseError::TooLong),
             _ if text.chars().count() < PASSPHRASE_MIN_CHARS => Err(PassphraseError::TooShort),
-            _ => Ok(Self(text.to_owned())),
+            _ => Ok(Self { text: text.to_owned(), source }),
         }
     }
 
@@ -76,19 +86,23 @@ impl Passphrase {
             return Self::from_file(Path::new(&path));
         }
         if !configured.is_empty() {
-            return Self::new(configured.expose());
+            let passphrase = Self::new(configured.expose())?;
+            // The setting has lost the whitespace around the file's text. A pipe can't be reread.
+            let file = std::env::var_os(SETTING_FILE_ENV).map(PathBuf::from);
+            let source = file.filter(|path| path.is_file()).and_then(|path| read_file(&path).ok());
+            return Ok(Self { source: source.unwrap_or(passphrase.source), text: passphrase.text });
         }
 
         let input = io::stdin();
         if !input.is_terminal() {
-            return Self::new(&read_first_line(input.lock()).map_err(PassphraseError::ReadStdin)?);
+            return Self::from_input(read_piped(input.lock()), PassphraseError::ReadStdin);
         }
 
         let passphrase =
             Self::new(&prompt_hidden("Backup passphrase: ").map_err(PassphraseError::ReadStdin)?)?;
         if confirm
             && prompt_hidden("Confirm passphrase: ").map_err(PassphraseError::ReadStdin)?
-                != passphrase.0
+                != passphrase.text
         {
             return Err(PassphraseError::Mismatch);
         }
@@ -97,25 +111,48 @@ impl Passphrase {
 
     pub(super) fn from_file(path: &Path) -> Result<Self, PassphraseError> {
         let read_error = |source| PassphraseError::ReadFile { path: path.to_owned(), source };
-        let mut bytes = Vec::new();
-        File::open(path)
-            .and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes))
-            .map_err(read_error)?;
-
-        // Only the first line has to be valid text.
-        let text = hyperverge_platform::text::decode(&bytes)
-            .or_else(|_| read_first_line(bytes.as_slice()))
-            .map_err(read_error)?;
-        Self::new(text.lines().next().unwrap_or_default())
+        Self::from_input(read_file(path), read_error)
     }
 
-    /// Returns the passphrase as versions up to 0.5.0 read it from a file with a byte order mark.
-    pub(super) fn with_byte_order_mark(&self) -> Self {
-        Self(format!("{BYTE_ORDER_MARK}{}", self.0))
+    /// Uses the first line of `input`, or the whole text if only that is a valid passphrase.
+    fn from_input(
+        input: io::Result<Vec<u8>>,
+        read_error: impl Fn(io::Error) -> PassphraseError,
+    ) -> Result<Self, PassphraseError> {
+        let source = input.map_err(&read_error)?;
+        // Only the first line has to be valid text.
+        let line = source.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let text = decode(&source).or_else(|_| decode(line)).map_err(read_error)?;
+
+        let passphrase = Self::new(first_line(&text))
+            .or_else(|error| Self::new(text.trim()).map_err(|_| error))?;
+        Ok(Self { source, ..passphrase })
+    }
+
+    /// Returns every passphrase that a backup may have taken from the same input, likeliest first.
+    /// Versions up to 0.5.0 didn't decode the input, so they kept its byte order mark.
+    pub(super) fn candidates(&self) -> Vec<String> {
+        let decoded = decode(&self.source).unwrap_or_default();
+        let undecoded = String::from_utf8_lossy(&self.source);
+        let with_mark = format!("{BYTE_ORDER_MARK}{}", self.text);
+
+        let mut candidates = vec![self.text.clone()];
+        for text in [
+            first_line(&decoded),
+            decoded.trim(),
+            first_line(&undecoded),
+            undecoded.trim(),
+            &with_mark,
+        ] {
+            if !candidates.iter().any(|candidate| candidate == text) {
+                candidates.push(text.to_owned());
+            }
+        }
+        candidates
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {
-        self.0.as_bytes()
+        self.text.as_bytes()
     }
 }
 
@@ -123,6 +160,29 @@ impl std::fmt::Debug for Passphrase {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Passphrase")
     }
+}
+
+fn first_line(text: &str) -> &str {
+    let line = text.split('\n').next().unwrap_or_default();
+    line.strip_suffix('\r').unwrap_or(line)
+}
+
+fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Reads one line, because the writer may keep the pipe open. UTF-16 is read to its end, because a
+/// newline byte can be part of any character.
+fn read_piped(input: impl BufRead) -> io::Result<Vec<u8>> {
+    let mut input = input.take(MAX_FILE_BYTES);
+    let mut bytes = Vec::new();
+    input.read_until(b'\n', &mut bytes)?;
+    if matches!(bytes[..], [0xfe | 0xff | 0, ..] | [_, 0, ..]) {
+        input.read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
 }
 
 /// Reads the first line of `input`, bounded by the maximum passphrase length.
@@ -153,10 +213,14 @@ fn prompt_hidden(prompt: &str) -> io::Result<String> {
 mod tests {
     use super::*;
 
+    fn from_pipe(bytes: &[u8]) -> Result<Passphrase, PassphraseError> {
+        Passphrase::from_input(read_piped(bytes), PassphraseError::ReadStdin)
+    }
+
     #[test]
     fn passphrase_length_is_validated() {
         let text = |text: &str| {
-            Passphrase::new(text).map(|passphrase| passphrase.0).map_err(|e| e.to_string())
+            Passphrase::new(text).map(|passphrase| passphrase.text).map_err(|e| e.to_string())
         };
         assert_eq!(text("correct horse\r\n").as_deref(), Ok("correct horse"));
         assert_eq!(text(" twelve chars ").as_deref(), Ok(" twelve chars "));
@@ -171,8 +235,34 @@ mod tests {
         let utf16 = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.as_bytes().to_vec(), utf16, b"correct horse\n\xff".to_vec()] {
             let file = tempfile::NamedTempFile::new().unwrap();
-            std::fs::write(&file, bytes).unwrap();
-            assert_eq!(Passphrase::from_file(file.path()).unwrap().0, "correct horse");
+            std::fs::write(&file, &bytes).unwrap();
+            assert_eq!(from_pipe(&bytes).unwrap().text, "correct horse");
+            assert_eq!(Passphrase::from_file(file.path()).unwrap().text, "correct horse");
+        }
+    }
+
+    #[test]
+    fn windows_1252_is_rejected_with_advice() {
+        let Err(PassphraseError::ReadStdin(error)) = from_pipe(b"gr\xfcne Pferde laufen\n") else {
+            panic!("the encoding must not be guessed");
+        };
+        assert!(error.to_string().contains("save it again as UTF-8"), "{error}");
+    }
+
+    #[test]
+    fn candidates_include_what_released_versions_read_from_the_file() {
+        for (contents, as_option, as_setting) in [
+            (" correct horse \r\n", " correct horse ", "correct horse"),
+            ("correct horse\nnotes\n", "correct horse", "correct horse\nnotes"),
+            ("\ncorrect horse\n", "correct horse", "correct horse"),
+            ("\u{feff}correct horse \n", "\u{feff}correct horse ", "\u{feff}correct horse"),
+        ] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, contents).unwrap();
+            let candidates = Passphrase::from_file(file.path()).unwrap().candidates();
+            for expected in [as_option, as_setting] {
+                assert!(candidates.iter().any(|text| text == expected), "{candidates:?}");
+            }
         }
     }
 }

@@ -103,7 +103,7 @@ impl ConfigLoader {
     /// Fails only if the configuration file cannot be read or is not valid TOML. Other errors are
     /// returned with the settings.
     pub fn load(&self, read_secret: ReadSecret<'_>) -> Result<LoadedSettings, LoadError> {
-        let text = self.file.as_deref().map(read_file).transpose()?;
+        let text = self.file.as_deref().map(read_config_file).transpose()?;
         let file_text = text.as_deref().unwrap_or_default();
         let mut errors = Vec::new();
         let mut overrides = environment_overrides(&self.environment, &mut errors);
@@ -284,7 +284,7 @@ impl ConfigLoader {
     /// container's command is replaced.
     fn unread_file_warning(&self) -> Option<String> {
         let is_unread = self.file.is_none()
-            && read_file(Path::new(PACKAGED_FILE))
+            && read_config_file(Path::new(PACKAGED_FILE))
                 .is_ok_and(|text| !config_file::values(&text).is_empty());
         is_unread.then(|| format!("{PACKAGED_FILE} is ignored; to use it, pass it with --config"))
     }
@@ -370,12 +370,16 @@ fn read_secret_override(key: &str, variable: &str, path: &str) -> Result<Overrid
     Ok(Override::new(key, text.trim(), variable))
 }
 
+fn read_config_file(path: &Path) -> Result<String, LoadError> {
+    Ok(hyperverge_platform::text::normalise_unquoted_spaces(&read_file(path)?))
+}
+
 fn read_file(path: &Path) -> Result<String, LoadError> {
     let read_error = |source| LoadError::Read { path: path.to_owned(), source };
     if std::fs::metadata(path).map_err(read_error)?.len() > MAX_FILE_BYTES {
         return Err(LoadError::TooLarge(path.to_owned()));
     }
-    config_file::read(path).map_err(read_error)
+    hyperverge_platform::text::read_file(path).map_err(read_error)
 }
 
 #[cfg(test)]

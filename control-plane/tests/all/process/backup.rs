@@ -76,6 +76,28 @@ async fn backup_under_load_is_consistent_and_restorable() {
 }
 
 #[test]
+fn passphrase_file_works_as_both_setting_and_option() {
+    let installation = TestInstallation::initialised();
+    let passphrase_file = installation.path_to("passphrase");
+    fs::write(&passphrase_file, "correct\u{a0}horse battery \nnotes\n").unwrap();
+    let setting = [("HYPERVERGE_BACKUP__PASSPHRASE_FILE", passphrase_file.as_str())];
+    let run = |installation: &TestInstallation, command: &str, file: &str, is_setting: bool| {
+        let output = if is_setting {
+            installation.run(&[command, file], &setting, "")
+        } else {
+            installation.run(&[command, "--passphrase-file", &passphrase_file, file], &[], "")
+        };
+        assert_eq!(output.code, Some(0), "{command} {file}: {}", output.stderr);
+    };
+
+    for (name, is_setting) in [("by-setting", true), ("by-option", false)] {
+        let file = installation.path_to(name);
+        run(&installation, "backup", &file, is_setting);
+        run(&TestInstallation::new(), "restore", &file, !is_setting);
+    }
+}
+
+#[test]
 fn failed_backup_reports_error_and_cleans_up() {
     let installation = TestInstallation::initialised();
     let file = installation.path_to("b");
