@@ -1,5 +1,6 @@
 //! Options and output of the `backup`, `restore` and `rotate-wrapping-key` commands.
 
+use super::create::check_destination;
 use super::record::record_manual_backup;
 use super::{Passphrase, UnsentMessage};
 use anyhow::Context;
@@ -19,7 +20,7 @@ pub struct BackupArgs {
     source: SettingsArgs,
     /// The backup file to write, in SQLite format. Use `-` for standard output.
     file: PathBuf,
-    /// Replace FILE if it exists, once the new backup is complete.
+    /// Replace FILE if it is an earlier backup or empty, once the new backup is complete.
     #[arg(long)]
     overwrite: bool,
     #[command(flatten)]
@@ -74,6 +75,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     let created_backup = if args.writes_to_stdout() {
         super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
     } else {
+        check_destination(&settings, &args.file)?;
         super::create(&settings, &args.file, args.overwrite, &passphrase).await?
     };
 

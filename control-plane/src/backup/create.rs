@@ -17,9 +17,11 @@ use hyperverge_platform::directories;
 use rustix::fs::{Access, access};
 use sqlx::Connection;
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{Read, Write};
 use std::path::Path;
 use uuid::Uuid;
+
+const SQLITE_HEADER: &[u8] = b"SQLite format 3\0";
 
 /// Describes the backup written by [`create`].
 #[derive(Debug)]
@@ -37,10 +39,6 @@ pub async fn create(
     passphrase: &Passphrase,
 ) -> Result<CreatedBackup, BackupError> {
     let keys = keys::load(settings, true, OnMissingKey::Fail).map_err(BackupError::LoadKeys)?;
-    if is_installation_file(settings, file) {
-        let reason = "is part of this installation; choose another path for the backup".to_owned();
-        return Err(BackupError::InvalidFile { path: file.to_owned(), reason });
-    }
     if !overwrite && file.exists() {
         return Err(BackupError::AlreadyExists(file.to_owned()));
     }
@@ -74,16 +72,46 @@ pub async fn create(
     Ok(CreatedBackup { size_bytes, dump_command })
 }
 
-/// Returns `true` if `file` is one of the installation's keys, or part of its SQLite database.
-fn is_installation_file(settings: &Settings, file: &Path) -> bool {
-    let Ok(file) = file.canonicalize() else { return false };
-    let keys = fs::read_dir(settings.keys_dir()).into_iter().flatten().flatten();
-    let keys =
-        keys.map(|entry| entry.path()).filter(|path| path.extension() == Some("key".as_ref()));
-    let database_files = files::sqlite_file(settings.database.url.expose())
-        .map(|database| ["", "-wal", "-shm"].map(|suffix| files::with_suffix(&database, suffix)));
-    keys.chain(database_files.into_iter().flatten())
-        .any(|path| path.canonicalize().is_ok_and(|path| path == file))
+/// Fails if a backup at a path that the user chose would destroy anything but an earlier backup.
+///
+/// Only the header of an existing file is checked, so that a damaged backup can be replaced. An
+/// empty file, such as one from `mktemp`, has nothing to lose.
+pub(super) fn check_destination(settings: &Settings, file: &Path) -> Result<(), BackupError> {
+    let reject = |reason| {
+        let reason = format!("{reason}; choose another path for the backup");
+        Err(BackupError::InvalidFile { path: file.to_owned(), reason })
+    };
+    if is_database_file(settings, file) {
+        return reject("is part of this installation");
+    }
+
+    let Ok(metadata) = fs::metadata(file) else { return Ok(()) };
+    let mut header = Vec::new();
+    if metadata.is_file() {
+        File::open(file)
+            .and_then(|file| file.take(SQLITE_HEADER.len() as u64).read_to_end(&mut header))
+            .map_err(io_error(file))?;
+    }
+    if !metadata.is_file() || !SQLITE_HEADER.starts_with(&header) {
+        return reject("already exists and is not a backup");
+    }
+    Ok(())
+}
+
+/// Returns `true` if SQLite uses the path for the installation's database, even if no file is there
+/// at the moment.
+fn is_database_file(settings: &Settings, file: &Path) -> bool {
+    let resolve = |path: &Path| {
+        let in_parent =
+            || Some(files::parent_dir(path).canonicalize().ok()?.join(path.file_name()?));
+        path.canonicalize().ok().or_else(in_parent)
+    };
+    let database =
+        files::sqlite_file(settings.database.url.expose()).and_then(|path| resolve(&path));
+    let (Some(database), Some(file)) = (database, resolve(file)) else { return false };
+    ["", "-wal", "-shm", "-journal"]
+        .iter()
+        .any(|suffix| files::with_suffix(&database, suffix) == file)
 }
 
 /// Writes a backup to `out`, staging it next to the SQLite database or, for PostgreSQL, in any

@@ -94,7 +94,7 @@ class Backups(FleetCase):
         self.start_control_plane(PASSPHRASE_SETTING)
         for name in ("keys/wrapping.key", "keys/../control-plane.db", "control-plane.db-wal"):
             output = self.control_plane.run("backup", "--overwrite", self.directory / name, code=1)
-            self.assertIn("is part of this installation", output)
+            self.assertIn("choose another path for the backup", output)
         self.control_plane.run("backup", "--overwrite", self.take_manual_backup())
 
     def test_full_disk_alerts_and_keeps_older_backups(self) -> None:

@@ -98,6 +98,26 @@ fn passphrase_file_works_as_both_setting_and_option() {
 }
 
 #[test]
+fn overwrite_only_replaces_a_backup_or_an_empty_file() {
+    let installation = TestInstallation::initialised();
+    fs::write(installation.path().join("passphrase"), "correct horse battery\n").unwrap();
+    let url = installation.database_url();
+    let database = url.trim_start_matches("sqlite:").split('?').next().unwrap();
+    let database_files = ["", "-wal", "-shm"].map(|suffix| format!("{database}{suffix}"));
+    let other_files = ["passphrase", "keys/wrapping.key"].map(|name| installation.path_to(name));
+    for file in database_files.iter().chain(&other_files) {
+        let stderr = installation.run_err(&["backup", "--overwrite", file], &[PASSPHRASE_ENV]);
+        assert!(stderr.contains("choose another path for the backup"), "{file}: {stderr}");
+    }
+
+    let file = installation.path_to("b");
+    for contents in ["", "SQLite format 3\0truncated"] {
+        fs::write(&file, contents).unwrap();
+        installation.run_ok(&["backup", "--overwrite", &file]);
+    }
+}
+
+#[test]
 fn failed_backup_reports_error_and_cleans_up() {
     let installation = TestInstallation::initialised();
     let file = installation.path_to("b");
