@@ -111,8 +111,12 @@ pub(crate) fn validity(certificate: &CertificateDer<'_>) -> Option<Validity> {
     })
 }
 
+fn read_pem(path: &str) -> Result<Vec<u8>, pem::Error> {
+    std::fs::read(path).map(|pem| hyperverge_trust::normalise_pem(&pem)).map_err(pem::Error::Io)
+}
+
 fn read_expiry(cert_path: &str) -> Option<Timestamp> {
-    Some(validity(&CertificateDer::from_pem_file(cert_path).ok()?)?.not_after)
+    Some(validity(&CertificateDer::from_pem_slice(&read_pem(cert_path).ok()?).ok()?)?.not_after)
 }
 
 /// Hashes the certificate and key files, treating an unreadable file as empty.
@@ -143,11 +147,12 @@ fn map_pem_error(
 }
 
 fn build_acceptor(cert_path: &str, key_path: &str) -> Result<TlsAcceptor, TlsError> {
-    let chain = CertificateDer::pem_file_iter(cert_path)
-        .and_then(Iterator::collect::<Result<Vec<_>, _>>)
+    let chain = read_pem(cert_path)
+        .and_then(|pem| CertificateDer::pem_slice_iter(&pem).collect::<Result<Vec<_>, _>>())
         .and_then(|chain| if chain.is_empty() { Err(NoItemsFound) } else { Ok(chain) })
         .map_err(|error| map_pem_error("server.tls_cert", cert_path, "certificate", error));
-    let key = PrivateKeyDer::from_pem_file(key_path)
+    let key = read_pem(key_path)
+        .and_then(|pem| PrivateKeyDer::from_pem_slice(&pem))
         .map_err(|error| map_pem_error("server.tls_key", key_path, "private key", error));
     let (chain, key) = match (chain, key) {
         (Ok(chain), Ok(key)) => (chain, key),

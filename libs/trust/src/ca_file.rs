@@ -28,14 +28,20 @@ pub enum PemError {
     InvalidCa { number: usize, source: rustls::Error },
 }
 
+/// Reduces PEM to ASCII, because the parser skips a block that follows a byte order mark.
+///
+/// Each part of a concatenated file can have its own encoding, so the file isn't decoded. Dropping
+/// NULs converts UTF-16, and any byte order mark becomes blank lines.
+pub fn normalise_pem(pem: &[u8]) -> Vec<u8> {
+    let bytes = pem.iter().filter(|byte| **byte != 0);
+    bytes.map(|byte| if byte.is_ascii() { *byte } else { b'\n' }).collect()
+}
+
 /// Parses all certificates in `pem`. Returns `None` if any is malformed, or if there are none or
 /// too many.
 pub fn parse_certificates(pem: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
-    // Comments between the certificates may be in an encoding that can't be decoded.
-    let text = hyperverge_platform::text::decode(pem);
-    let pem = text.as_ref().map_or(pem, String::as_bytes);
     let certificates: Result<Vec<_>, _> =
-        CertificateDer::pem_slice_iter(pem).take(MAX_CERTIFICATES + 1).collect();
+        CertificateDer::pem_slice_iter(&normalise_pem(pem)).take(MAX_CERTIFICATES + 1).collect();
     certificates.ok().filter(|certs| (1..=MAX_CERTIFICATES).contains(&certs.len()))
 }
 

@@ -9,7 +9,7 @@ mod explain;
 mod roots;
 mod verifier;
 
-pub use ca_file::{CaFileError, MAX_CERTIFICATES, PemError, parse_certificates};
+pub use ca_file::{CaFileError, MAX_CERTIFICATES, PemError, normalise_pem, parse_certificates};
 pub use explain::TlsProblem;
 pub use roots::Roots;
 pub use verifier::Verifier;

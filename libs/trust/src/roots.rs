@@ -136,6 +136,14 @@ mod tests {
     }
 
     #[test]
+    fn every_ca_of_concatenated_windows_files_is_read() {
+        let file = || format!("\u{feff}{}", generate_ca_pem().trim_end());
+        let mut bundle = (file() + &file()).into_bytes();
+        bundle.extend(file().encode_utf16().flat_map(u16::to_le_bytes));
+        assert_eq!(Roots::default().with_pem(&bundle).expect("CAs").custom_roots().len(), 3);
+    }
+
+    #[test]
     fn duplicate_ca_is_added_once() {
         let first = generate_ca_pem();
         let second = generate_ca_pem();

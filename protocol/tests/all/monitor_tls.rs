@@ -64,6 +64,18 @@ fn tls_options_require_tls_connection() {
 }
 
 #[test]
+fn byte_order_marks_are_removed_from_pem() {
+    let bundle =
+        format!("\u{feff}{CERTIFICATE}\u{feff}{}\u{feff}{CERTIFICATE}", CERTIFICATE.trim());
+    let tls = json!({ "ca": bundle, "certificate": bundle, "key": format!("\u{feff}{KEY}") });
+    let spec = json!({ "name": "a", "kind": "tls", "target": "example.com:443", "tls": tls });
+    let tls = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("valid").tls;
+    assert_eq!(tls.ca, Some(CERTIFICATE.repeat(3)));
+    assert_eq!(tls.certificate, tls.ca);
+    assert_eq!(tls.key.as_deref(), Some(KEY));
+}
+
+#[test]
 fn certificates_and_keys_must_be_valid_pem() {
     assert_accepted("tls", json!({ "tls": { "ca": CERTIFICATE.repeat(64) } }));
     for label in ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"] {

@@ -2,7 +2,7 @@
 
 use super::is_default;
 use crate::json::trimmed;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// Options for TLS connections to the target.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -17,13 +17,13 @@ pub struct TlsOptions {
     pub server_name: Option<String>,
     /// PEM-encoded CA certificates to trust instead of the public roots and those configured on the
     /// agent.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "deserialize_pem", skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The PEM-encoded client certificate chain for mTLS, starting with the leaf.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "deserialize_pem", skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
     /// The private key of `certificate` (PEM: PKCS#8, PKCS#1 or SEC1).
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "deserialize_pem", skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// SHA-256 fingerprints (64 hex digits) of accepted leaf certificates.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -91,4 +91,11 @@ impl Default for TlsOptions {
 
 fn is_true(value: &bool) -> bool {
     *value
+}
+
+/// Removes the byte order marks of concatenated files, because released agents can't parse them.
+fn deserialize_pem<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let pem = Option::<String>::deserialize(deserializer)?;
+    // The previous file may lack its final line ending.
+    Ok(pem.map(|pem| pem.replace("-\u{feff}", "-\n").replace('\u{feff}', "")))
 }
