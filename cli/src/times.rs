@@ -4,6 +4,7 @@ use crate::clock;
 use hyperverge_api_types::Timestamp;
 use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::{format_latency, format_time, format_time_with_seconds};
+use hyperverge_platform::text::normalise_value;
 use hyperverge_protocol::duration::Span;
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
@@ -48,6 +49,7 @@ pub(crate) fn add_span(start: Timestamp, span: Span) -> Timestamp {
 /// Converts `7d` (ago) or `yesterday 14:00` to RFC 3339. Other input is returned unchanged, for the
 /// API to validate. The `Result` lets clap use this as a value parser.
 pub(crate) fn expand_past(text: &str) -> Result<String, Infallible> {
+    let text = &normalise_value(text);
     Ok(match text.trim_end_matches(" ago").parse::<Span>() {
         Ok(span) if !text.contains(':') => {
             Timestamp(clock::now().0.saturating_sub_unsigned(span.as_millis()).max(0)).to_string()
@@ -58,7 +60,7 @@ pub(crate) fn expand_past(text: &str) -> Result<String, Infallible> {
 
 /// Like [`expand_past`], for the end of a range. A day without a time includes that whole day.
 pub(crate) fn expand_range_end(text: &str) -> Result<String, Infallible> {
-    match text.trim().to_lowercase().as_str() {
+    match normalise_value(text).to_lowercase().as_str() {
         "yesterday" => expand_past("today"),
         "today" => expand_past("tomorrow"),
         day => match Date::strptime("%Y-%m-%d", day).and_then(Date::tomorrow) {
@@ -70,6 +72,7 @@ pub(crate) fn expand_range_end(text: &str) -> Result<String, Infallible> {
 
 /// Like [`expand_past`], but a duration means that long from now.
 pub(crate) fn expand_future(text: &str) -> String {
+    let text = &normalise_value(text);
     match text.trim_start_matches("in ").parse() {
         Ok(span) if !text.contains(':') => add_span(clock::now(), span).to_string(),
         _ => expand_day(text),

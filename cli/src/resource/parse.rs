@@ -5,7 +5,7 @@ use crate::syntax::UsageError;
 use crate::times;
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::notification::Labels;
-use hyperverge_platform::text::normalise_unquoted_spaces;
+use hyperverge_platform::text::{normalise_unquoted_spaces, normalise_value};
 use serde_json::{Number, Value, json};
 
 pub(crate) fn text(_flag: &str, text: &str) -> Result<Value> {
@@ -16,8 +16,9 @@ pub(crate) fn assertion(_flag: &str, text: &str) -> Result<Value> {
     Ok(json!(normalise_assertion(text)))
 }
 
-/// Replaces the no-break spaces between the tokens of an assertion.
+/// Removes a byte order mark, and replaces the no-break spaces between the tokens of an assertion.
 pub(crate) fn normalise_assertion(source: &str) -> String {
+    let source = source.trim_start_matches('\u{feff}');
     // Whether a backslash escapes a quote depends on the kind of string.
     if source.contains("\\'") || source.contains("\\\"") {
         return source.to_owned();
@@ -26,16 +27,18 @@ pub(crate) fn normalise_assertion(source: &str) -> String {
 }
 
 pub(crate) fn uppercase(_flag: &str, text: &str) -> Result<Value> {
-    Ok(json!(text.to_uppercase()))
+    Ok(json!(normalise_value(text).to_uppercase()))
 }
 
 /// Parses a number, ignoring a trailing percent sign.
 pub(crate) fn number(_flag: &str, text: &str) -> Result<Value> {
+    let text = normalise_value(text);
     Ok(text.trim_end_matches('%').parse::<Number>().map_or_else(|_| json!(text), Value::Number))
 }
 
 /// Parses a duration, in which a number without a unit means seconds.
 pub(crate) fn seconds(_flag: &str, text: &str) -> Result<Value> {
+    let text = normalise_value(text);
     Ok(text.parse::<u32>().map_or_else(|_| json!(text), |count| json!(format!("{count}s"))))
 }
 
@@ -127,5 +130,17 @@ mod tests {
             assert_eq!(normalise_selector(text).unwrap(), text);
         }
         assert_eq!(split_labels("team,env=prod"), ["team", "env=prod"]);
+    }
+
+    #[test]
+    fn invisible_characters_in_pasted_values_are_ignored() {
+        assert_eq!(seconds("--interval", "\u{feff}30").unwrap(), "30s");
+        assert_eq!(assertion("--assert", "\u{feff}true").unwrap(), "true");
+        for parser in [past_time, future_time] {
+            for text in ["today 02:00", "2027-01-02T02:00Z "] {
+                let pasted = format!("\u{feff}{}", text.replace(' ', "\u{a0}"));
+                assert_eq!(parser("--from", &pasted).unwrap(), parser("--from", text).unwrap());
+            }
+        }
     }
 }

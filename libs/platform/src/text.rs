@@ -39,6 +39,12 @@ pub fn read_file(path: impl AsRef<Path>) -> Result<String> {
     decode(&std::fs::read(path)?)
 }
 
+/// Cleans a pasted value that isn't free text, such as a time or a number, of any byte order mark,
+/// no-break spaces and surrounding whitespace.
+pub fn normalise_value(text: &str) -> String {
+    text.trim_start_matches('\u{feff}').replace(NO_BREAK_SPACES, " ").trim().to_owned()
+}
+
 /// Replaces the no-break spaces outside the strings of a TOML file or an expression. They come from
 /// text that was copied from a web page.
 pub fn normalise_unquoted_spaces(text: &str) -> String {
