@@ -3,9 +3,13 @@
 use super::target::parse_type;
 use crate::commands::flags::{ADD_CHANNEL, REMOVE_CHANNEL, SOURCE_FILTER};
 use crate::resource::{Flag, Format, Verb, parse};
+use crate::session::validation_error;
 use crate::syntax::UsageError;
 use crate::teams;
 use anyhow::Result;
+use hyperverge_platform::text::normalise_value;
+use hyperverge_protocol::limits::STREAK_MAX;
+use hyperverge_protocol::problem::FieldProblem;
 use serde_json::{Value, json};
 
 pub(super) const FILTERS: &[Flag] = &[
@@ -181,7 +185,27 @@ fn parse_days(flag: &str, text: &str) -> Result<Value> {
 
 /// Converts retries to `fail_after`, which also counts the first failure.
 fn parse_retries(flag: &str, text: &str) -> Result<Value> {
-    let retries: u16 =
-        text.parse().map_err(|_| UsageError(format!("{flag} must be a number, such as 2")))?;
-    Ok(json!(u32::from(retries) + 1))
+    let retries: u16 = normalise_value(text)
+        .parse()
+        .map_err(|_| UsageError(format!("{flag} must be a number, such as 2")))?;
+    let retries = u32::from(retries);
+    // The control plane's error would quote the converted value.
+    if let Some(problem) = FieldProblem::out_of_range(flag, retries, 0..=STREAK_MAX - 1) {
+        return Err(
+            validation_error("Validation failed", &problem.to_string(), vec![problem]).into()
+        );
+    }
+    Ok(json!(retries + 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retries_error_quotes_the_typed_value() {
+        assert_eq!(parse_retries("--retries", "99").unwrap(), 100);
+        let error = format!("{:?}", parse_retries("--retries", "100").unwrap_err());
+        assert!(error.contains("must be between 0 and 99, not 100"), "{error}");
+    }
 }
