@@ -194,7 +194,7 @@ impl Layers {
             let default = std::mem::replace(default, value.clone());
             if let Err(error) = Value::Table(single_override_table).try_into::<T>() {
                 let message = match value.as_integer() {
-                    Some(number @ ..0) => format!("must be 0 or more, not {number}"),
+                    Some(number @ ..0) => format!("must not be negative ({number})"),
                     Some(number) => format!("is too large ({number})"),
                     None => error.message().to_owned(),
                 };
@@ -396,7 +396,7 @@ mod tests {
             "a.toml: server.listen must be a quoted string",
             "a.toml: unknown key `server.lisen`",
             "HYPERVERGE_STATE_DRI: unknown key `state_dri`",
-            "a.toml: server.workers must be 0 or more, not -1",
+            "a.toml: server.workers must not be negative (-1)",
         ] {
             assert!(text.contains(expected), "{text}");
         }
