@@ -79,6 +79,19 @@ impl Resource for Secret {
         Ok(())
     }
 
+    async fn print_dry_run_warnings(client: &Client, patch: &Value, current: &Value) {
+        let Some(team) = patch.get("team") else { return };
+        // `PATCH /secrets` has no dry run, but applying the same change returns the same warnings.
+        let secret = json!({ "kind": "Secret", "name": current["name"], "hosts": current["hosts"],
+            "source": current["source"], "team": team });
+        let request = json!({ "source": "cli", "dry_run": true, "resources": [secret] });
+        let result: Value = client.post("apply", &request).await.unwrap_or_default();
+        let warnings = result["items"][0]["warnings"].as_array().into_iter().flatten();
+        for warning in warnings.filter_map(Value::as_str) {
+            print::stderr_line(&format!("Warning: {warning}"));
+        }
+    }
+
     async fn print_details(_client: &Client, response: &Value) -> Result<()> {
         print_secret(&decode_response(response)?);
         Ok(())

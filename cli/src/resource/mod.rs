@@ -143,6 +143,9 @@ pub(crate) trait Resource: DeserializeOwned {
         Ok(())
     }
 
+    /// Prints the warnings that the control plane would return if the edit weren't a dry run.
+    async fn print_dry_run_warnings(_client: &Client, _patch: &Value, _current: &Value) {}
+
     /// Returns the items that the list in `field` stands for when it is empty or `*`.
     async fn implied_items(_client: &Client, _field: &str) -> Result<Vec<String>> {
         Ok(Vec::new())

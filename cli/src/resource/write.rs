@@ -171,6 +171,7 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
             R::print_side_effects(&client, &patch, &current).await?;
             if selection.dry_run {
                 bulk::validate::<R>(&client, &id, &patch).await?;
+                R::print_dry_run_warnings(&client, &patch, &current).await;
                 changes::print_dry_run(&name, &current, &patch, output);
                 continue;
             }

@@ -483,8 +483,9 @@ class Files(FleetCase):
         [change] = self.apply(self.write_secret_and_dependents(team="search"))["items"]
         [warning] = change["warnings"]
         self.assertRegex(warning, "team support .* channel chat")
-        stderr = self.run_cli("secrets", "edit", "KEY", "--team", "support").stderr
-        self.assertRegex(stderr, "team search .* monitor shop")
+        for flags in (["--dry-run"], []):
+            stderr = self.run_cli("secrets", "edit", "KEY", "--team", "support", *flags).stderr
+            self.assertRegex(stderr, "team search .* monitor shop")
         self.assertNotIn("warnings", self.api.call("PATCH", "secrets/KEY", {"team": "*"}))
 
     def test_viewer_can_diff_but_not_apply_a_new_secret(self):
