@@ -29,7 +29,7 @@ class Production(ShellCase):
         self.start_with_cli()
         self.environment["HYPERVERGE_TOKEN"] = self.api.token
         items = json.loads(self.shell("hyperverge readiness --json", code=8).stdout)["items"]
-        self.assertEqual([item["ready"] for item in items], [False] * 5)
+        self.assertEqual([item["ready"] for item in items], [False] * 6)
 
         self.shell(
             f"hyperverge smtp set --host {self.host} "

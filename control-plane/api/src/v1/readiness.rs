@@ -181,19 +181,19 @@ async fn tokens_item(
     Ok(Some(item("enrollment_tokens", "Enrolment tokens", "/ui/regions?view=agents", assessment)))
 }
 
-/// Returns the item about paused and suppressed monitors, or `None` if they need no attention.
+/// Returns the item about missing, paused or suppressed monitors, or `None` if they need no attention.
 async fn muted_item(
     tx: &mut Tx,
     organisation: OrganisationId,
     enabled: &[&MonitorSpec],
 ) -> Result<Option<ReadinessItem>, Problem> {
-    const LINK: &str = "/ui/manual/guides/maintenance";
     let now = tx.now().await?;
     let monitor_count = samples::all_monitor_ids(tx, organisation).await?.len();
     let suppressions =
         suppressions::list_in_range(tx, organisation, &muted_monitors_range(now)).await?;
     let assessment = assess_muted_monitors(monitor_count, enabled, &suppressions, now);
-    Ok(assessment.map(|assessment| item("muted_monitors", "Muted monitors", LINK, assessment)))
+    let link = if enabled.is_empty() { "/ui/" } else { "/ui/manual/guides/maintenance" };
+    Ok(assessment.map(|assessment| item("muted_monitors", "Active monitors", link, assessment)))
 }
 
 fn item(id: &str, title: &str, link: &str, assessment: Assessment) -> ReadinessItem {

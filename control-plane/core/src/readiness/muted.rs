@@ -25,7 +25,13 @@ pub fn assess_muted_monitors(
     suppressions: &[Suppression],
     now: Timestamp,
 ) -> Option<Assessment> {
-    if enabled.is_empty() && monitor_count > 0 {
+    if monitor_count == 0 {
+        return Some(Assessment::not_ready(
+            "There are no monitors.",
+            "Create a monitor: `hyperverge monitors create NAME URL`.",
+        ));
+    }
+    if enabled.is_empty() {
         return Some(Assessment::not_ready(
             "Every monitor is paused.",
             "Resume a monitor: `hyperverge monitors resume NAME`.",
@@ -52,4 +58,16 @@ pub fn assess_muted_monitors(
             "Find the cause with `hyperverge routes test --monitor NAME`, and end that silence or maintenance window.",
         )
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn installation_without_monitors_is_not_ready() {
+        let assessment = assess_muted_monitors(0, &[], &[], Timestamp::UNIX_EPOCH).unwrap();
+        assert_eq!(assessment.summary, "There are no monitors.");
+        assert!(assessment.fix.is_some());
+    }
 }
