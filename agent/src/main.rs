@@ -4,12 +4,14 @@
 //! `execute`, or at `app::run` for the agent itself.
 
 use anyhow::Context;
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_agent::config::{Config, DEFAULT_FILE};
 use hyperverge_agent::prober::RealProber;
 use hyperverge_agent::status::StatusReport;
 use hyperverge_agent::{allow, app, doctor, enroll, identity, limits, logging, rotate_key, server};
 use hyperverge_protocol::identity::fingerprint;
+use hyperverge_protocol::token::PREFIX as TOKEN_PREFIX;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -90,7 +92,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let arguments = Arguments::try_parse().unwrap_or_else(|error| hide_token(error).exit());
     // Fails only if a provider is already installed, which is harmless.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     match execute(arguments) {
@@ -100,6 +102,19 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// Removes a misplaced enrolment token from a usage error, which often ends up in a container's log.
+fn hide_token(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidSubcommand, ContextKind::InvalidValue]
+    {
+        if error.get(kind).is_some_and(|value| value.to_string().contains(TOKEN_PREFIX)) {
+            let tip = "run `hyperverge-agent enroll TOKEN`, or set HYPERVERGE_ENROLLMENT__TOKEN";
+            error.insert(kind, ContextValue::String("<TOKEN>".to_owned()));
+            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        }
+    }
+    error
 }
 
 fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {

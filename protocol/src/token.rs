@@ -11,7 +11,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-const PREFIX: &str = "hvt1_";
+/// The text that every encoded token starts with.
+pub const PREFIX: &str = "hvt1_";
 /// Length of a token's secret.
 pub const SECRET_BYTES: usize = 32;
 /// Maximum length of an encoded token.

@@ -101,3 +101,16 @@ async fn doctor_command_identifies_cause_of_connection_failure() {
     std::fs::write(&path, unresolvable_record).expect("written");
     assert_eq!(failed_diagnostics(&host).await, ["dns"]);
 }
+
+#[test]
+fn usage_error_hides_a_misplaced_token() {
+    for arguments in
+        [&["run", "hvt1_secret"][..], &["hvt1_secret"], &["enroll", "--once=hvt1_secret"]]
+    {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_hyperverge-agent"));
+        let output = command.args(arguments).output().expect("the agent runs");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{stderr}");
+        assert!(stderr.contains("<TOKEN>") && !stderr.contains("hvt1_secret"), "{stderr}");
+    }
+}
