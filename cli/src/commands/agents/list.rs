@@ -8,7 +8,7 @@ use hyperverge_api_types::Agent;
 use hyperverge_control_core::fleet::natural_sort_key;
 use serde_json::Value;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 #[group(id = "filter")]
 pub(super) struct Filter {
     /// Filter by status: online, draining, offline, enrolled (any of those three), quarantined or
