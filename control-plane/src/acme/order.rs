@@ -105,8 +105,7 @@ async fn new_order(
     let request = NewOrder::new(&identifiers);
 
     let path = storage::account_path(settings);
-    let stored = std::fs::read(&path).ok().and_then(|json| serde_json::from_slice(&json).ok());
-    if let Some(credentials) = stored {
+    if let Some(credentials) = storage::load_account(&path) {
         let account = builder().from_credentials(credentials).await?;
         // A declared replacement can be exempt from rate limits. It fails if the CA lacks ARI, or
         // issued the certificate to another account.

@@ -5,7 +5,8 @@
 use crate::server::validity;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::hosting::Validity;
-use instant_acme::CertificateIdentifier;
+use hyperverge_logging::warn;
+use instant_acme::{AccountCredentials, CertificateIdentifier};
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -35,7 +36,7 @@ impl IssuedCertificate {
 
     /// Returns `None` if the file is missing or damaged, in which case a new order replaces it.
     pub(super) fn load(path: &Path) -> Option<Self> {
-        Self::parse(fs::read_to_string(path).ok()?)
+        read(path, Self::parse)
     }
 
     fn parse(pem: String) -> Option<Self> {
@@ -68,6 +69,24 @@ impl IssuedCertificate {
 pub(super) fn account_path(settings: &Settings) -> PathBuf {
     let digest = Sha256::digest(format!("{} {}", settings.acme.directory_url, settings.acme.email));
     settings.acme_dir().join(format!("account-{}.json", hex::encode(&digest[..8])))
+}
+
+/// Returns `None` if the file is missing or damaged, in which case a new account replaces it.
+pub(super) fn load_account(path: &Path) -> Option<AccountCredentials> {
+    // Discard the parser's error, because it could quote the account's private key.
+    read(path, |json| serde_json::from_str(&json).ok())
+}
+
+/// Reads and parses a file. Logs a warning if the file exists but can't be used.
+fn read<T>(path: &Path, parse: impl FnOnce(String) -> Option<T>) -> Option<T> {
+    let error = match fs::read_to_string(path).map(parse) {
+        Ok(Some(value)) => return Some(value),
+        Ok(None) => io::Error::other("the file is damaged"),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
+        Err(error) => error,
+    };
+    warn!(path = %path.display(), %error, "ignoring an unreadable ACME file; will replace it");
+    None
 }
 
 /// Fails if nothing can be stored. Otherwise, each restart would use up some of the CA's rate limit.

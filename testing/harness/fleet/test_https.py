@@ -128,6 +128,25 @@ class Https(FleetCase):
             info_file.write_text(json.dumps({"suggestedWindow": window}))
         wait_for("a replacement", lambda: self.fetch_certificate() not in (None, revoked))
 
+    def test_damaged_account_and_certificate_are_reported_and_replaced(self) -> None:
+        self.ca.start()
+        self.start_control_plane({"acme.domain": DOMAIN})
+        self.wait_for_certificate()
+        warning = "ignoring an unreadable ACME file"
+        self.assertNotIn(warning, self.control_plane.log.read_text())
+
+        with self.installation.control_plane_stopped(kill=False):
+            (account,) = (self.directory / "acme").glob("account-*.json")
+            (certificate,) = (self.directory / "acme").glob("*.pem")
+            for path in (account, certificate):
+                path.write_text('"private text"')
+        self.wait_for_certificate()
+
+        log = self.control_plane.log.read_text()
+        for path in (account, certificate):
+            self.assertRegex(log, f"{warning}.*{path.name}|{path.name}.*{warning}")
+        self.assertNotIn("private text", log + account.read_text())
+
     def test_enabling_https_keeps_clients_working_and_restart_reuses_certificate(self) -> None:
         self.ca.start(http_port=CLOSED_PORT)
         self.start_control_plane()
