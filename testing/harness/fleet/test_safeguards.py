@@ -1,4 +1,4 @@
-"""Tests for safeguards against unintended changes: lost settings, dry runs and outdated ETags."""
+"""Tests for safeguards against unintended changes: lost data, dry runs and outdated ETags."""
 
 import json
 import re
@@ -67,6 +67,41 @@ class MissingDatabaseUrl(FleetCase):
         self.api.log_in()
         server.shut_down()
         self.assertIn("DATABASE_URL is empty, so the SQLite database", server.log.read_text())
+
+
+class DamagedValues(FleetCase):
+    def execute(self, sql: str) -> int:
+        """Runs a statement in the control plane's database. Returns the number of changed rows."""
+        path = self.directory / "control-plane.db"
+        with closing(sqlite3.connect(path, timeout=TIMEOUT)) as database, database:
+            return database.execute(sql).rowcount
+
+    def is_reported(self, column: str) -> bool:
+        lines = self.control_plane.log.read_text().splitlines()
+        return any("ignoring an unreadable value" in line and column in line for line in lines)
+
+    def test_unreadable_evidence_is_reported(self) -> None:
+        self.start_control_plane()
+        self.installation.connect_agent("eu")
+        self.failing.add("shop")
+        self.create_monitor("shop")
+        self.wait_for_notification("shop is down")
+        incident = self.api.items("incidents")[0]["id"]
+
+        def read_evidence() -> None:
+            for view in ("explain", "post-mortem"):
+                status, _ = self.api.raw_request("GET", f"/api/v1/incidents/{incident}/{view}")
+                self.assertEqual(status, 200, view)
+
+        read_evidence()
+        self.assertFalse(self.is_reported("evidence"))
+
+        self.execute(
+            "UPDATE incident_events SET evidence = "
+            "json_replace(evidence, '$.input.evaluation.regions', 7)"
+        )
+        read_evidence()
+        wait_for("the log message", lambda: self.is_reported("evidence"))
 
 
 class Writes(ShellCase):

@@ -2,7 +2,7 @@
 
 use super::planners::{self, PlannerOutput};
 use crate::correlation::{Scope, Verdict};
-use crate::incident::{Change, EventKind, Input};
+use crate::incident::{Change, EventKind};
 use crate::time::Timestamp;
 use crate::words::string_enum;
 use serde_json::Value;
@@ -50,11 +50,6 @@ pub struct DecisionReplay {
     pub result: ReplayOutcome,
     /// Describes the differences, or why the decision couldn't be replayed.
     pub notes: Vec<String>,
-}
-
-/// Extracts the monitor incident planner's input from stored evidence, if present.
-pub fn stored_planner_input(evidence: &Value) -> Option<Input> {
-    planners::parse_evidence(evidence.get("input")?)
 }
 
 /// Runs the current planner on the stored input, and compares the result with the stored decision.

@@ -18,9 +18,7 @@ mod moment;
 mod planners;
 mod votes;
 
-pub use decision::{
-    DecisionReplay, ReplayOutcome, StoredDecision, replay_decision, stored_planner_input,
-};
+pub use decision::{DecisionReplay, ReplayOutcome, StoredDecision, replay_decision};
 pub use headline::{HeadlineInput, NoticeStatus, incident_headline};
 pub use membership::{Role, membership_clause};
 pub use moment::{MonitorAtTime, NotificationState, explain_notification_state};

@@ -34,7 +34,7 @@ pub(super) enum PlannerOutput {
     Unreadable,
 }
 
-pub(super) fn parse_evidence<T: DeserializeOwned>(evidence: &Value) -> Option<T> {
+fn parse_evidence<T: DeserializeOwned>(evidence: &Value) -> Option<T> {
     serde_json::from_value(evidence.clone()).ok()
 }
 

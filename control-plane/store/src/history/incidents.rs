@@ -127,7 +127,7 @@ async fn load_outage(
         {
             (outage.verdict, outage.scope) = (event.verdict, event.scope);
         }
-        let Some(input) = planner_input(event) else { continue };
+        let Some(input) = event.planner_input() else { continue };
         let first_failure_at = input.evaluation.first_down_at();
         outage.first_failed_at =
             first_failure_at.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
@@ -179,7 +179,7 @@ fn distinct_notifications(
             continue;
         }
 
-        let latest_input = events[..=event_index].iter().rev().find_map(planner_input);
+        let latest_input = events[..=event_index].iter().rev().find_map(Event::planner_input);
         let notification = NotificationRecord {
             at: entry.created_at,
             kind: notice.kind,
@@ -205,11 +205,6 @@ enum NotificationKey {
     /// The incident spread to more regions. Contains the number of that timeline event.
     ScopeEscalated(i64),
     Resolved,
-}
-
-/// Extracts the incident planner's input from an event's evidence, if present.
-fn planner_input(event: &Event) -> Option<Input> {
-    serde_json::from_value(event.evidence.get("input")?.clone()).ok()
 }
 
 fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {

@@ -36,8 +36,8 @@ pub struct GroupMembership {
 /// The evidence stored with a `grouped` timeline event.
 #[derive(Deserialize)]
 struct GroupingEvidence {
-    group: Group,
-    plan: Plan,
+    group: Option<Group>,
+    plan: Option<Plan>,
 }
 
 #[derive(Deserialize)]
@@ -79,10 +79,9 @@ impl GroupMembership {
         row: &Row,
         last_decision_at: Option<Timestamp>,
     ) -> Result<Option<Self>, StoreError> {
-        let Some(text) = row.get::<Option<String>>("evidence")? else { return Ok(None) };
-        // Parsing fails if the event belongs to the group's primary incident or was written by a
-        // different release.
-        let Ok(GroupingEvidence { group, plan }) = serde_json::from_str(&text) else {
+        // The events of the group's primary incident have no `group`.
+        let evidence: Option<GroupingEvidence> = row.json_or_report("evidence")?;
+        let Some(GroupingEvidence { group: Some(group), plan: Some(plan) }) = evidence else {
             return Ok(None);
         };
         let Some(join) = plan.joins.first() else { return Ok(None) };

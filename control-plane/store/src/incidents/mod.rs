@@ -15,12 +15,13 @@ mod scopes;
 mod search;
 
 use super::{Row, StoreError, Tx};
-use crate::{from_row, params};
+use crate::{damage, from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ActorId, GroupId, IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::incident::{Announcement, Details};
+use hyperverge_control_core::incident::{Announcement, Details, Input};
 use hyperverge_control_core::paging::LastOutage;
 use hyperverge_control_core::time::Timestamp;
+use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use acknowledge::{
@@ -53,6 +54,22 @@ pub struct Event {
     pub summary: String,
     /// The input and reasoning behind the incident planner's decision.
     pub evidence: serde_json::Value,
+}
+
+impl Event {
+    /// Parses the part of the evidence at a JSON pointer. An unreadable part is reported, but a
+    /// missing part isn't, because each kind of event stores different parts.
+    pub fn evidence_at<T: DeserializeOwned>(&self, pointer: &str) -> Option<T> {
+        let part = self.evidence.pointer(pointer)?;
+        T::deserialize(part).inspect_err(|error| damage::report("evidence", None, error)).ok()
+    }
+
+    /// Returns the input of the monitor incident planner, if that planner caused the event.
+    pub fn planner_input(&self) -> Option<Input> {
+        // Other planners also store an `input`, but without an evaluation.
+        self.evidence.pointer("/input/evaluation")?;
+        self.evidence_at("/input")
+    }
 }
 
 /// Returns the first `limit` incidents in each group, ordered by start time.

@@ -14,7 +14,6 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
     HeadlineInput, NoticeStatus, StoredDecision, incident_headline, replay_decision,
-    stored_planner_input,
 };
 use hyperverge_control_core::ids::{ChannelId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::EventKind;
@@ -130,17 +129,15 @@ async fn filter_own_deliveries(
 
 fn explain_decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
     let replay_result = replay_decision(&to_stored_decision(&event, incident));
-    let input = stored_planner_input(&event.evidence);
+    let input = event.planner_input();
     let delayed_input = input.as_ref().filter(|_| event.kind == EventKind::Delayed.as_str());
-    let reasons = event.evidence.get("reasons").cloned();
+    let reasons = event.evidence_at("/reasons").unwrap_or_default();
     types::ExplainedDecision {
         number: event.number,
         at: ApiTimestamp::from(event.at),
         kind: event.kind,
         summary: event.summary,
-        reasons: reasons
-            .and_then(|reasons| serde_json::from_value(reasons).ok())
-            .unwrap_or_default(),
+        reasons,
         vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
         flapping_until: delayed_input
             .map(|input| ApiTimestamp::from(event.at.saturating_add(input.flap.settle))),
@@ -167,7 +164,7 @@ fn to_stored_decision<'a>(event: &'a Event, incident: &'a Incident) -> StoredDec
 
 /// Returns the evaluation of region states that triggered `event`.
 fn event_evaluation(event: &Event) -> Option<Evaluation> {
-    stored_planner_input(&event.evidence).map(|input| input.evaluation)
+    event.planner_input().map(|input| input.evaluation)
 }
 
 /// Loads the channels used by `deliveries`, skipping deleted channels.

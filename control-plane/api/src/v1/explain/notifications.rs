@@ -5,7 +5,7 @@ use super::incident::load_delivery_channels;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
-use hyperverge_control_core::explain::{NotificationState, stored_planner_input};
+use hyperverge_control_core::explain::NotificationState;
 use hyperverge_control_core::paging::Plan;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::format_utc_with_seconds;
@@ -89,9 +89,10 @@ pub(super) async fn load_snapshot(
         group.as_ref(),
         at,
     );
-    let last_decision = events.iter().rev().find_map(|event| {
-        stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation))
-    });
+    let last_decision = events
+        .iter()
+        .rev()
+        .find_map(|event| event.planner_input().map(|input| (event.at, input.evaluation)));
     Ok(IncidentSnapshot {
         incident,
         last_decision,
@@ -212,7 +213,7 @@ fn suppression_reason(event: &Event, event_number: i64) -> Option<String> {
     if event.kind != "held" {
         return None;
     }
-    let plan: Plan = serde_json::from_value(event.evidence.get("plan")?.clone()).ok()?;
+    let plan: Plan = event.evidence_at("/plan")?;
     plan.suppressions
         .into_iter()
         .find(|suppression| suppression.events.contains(&event_number))
@@ -233,11 +234,8 @@ fn not_sent_reason(
         .filter(|intent| intent.kind != "resolved")
         .find(was_processed);
     let outcome = latest_notification.and_then(|intent| intent.outcome.clone());
-    let last_reason = events.iter().rev().find_map(|event| {
-        let reasons: Vec<String> =
-            serde_json::from_value(event.evidence.get("reasons")?.clone()).ok()?;
-        reasons.last().cloned()
-    });
+    let last_reason =
+        events.iter().rev().find_map(|event| event.evidence_at::<Vec<String>>("/reasons")?.pop());
     outcome.or(last_reason).unwrap_or_else(|| "no alert was required".to_owned())
 }
 

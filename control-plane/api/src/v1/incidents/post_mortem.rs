@@ -7,7 +7,6 @@ use crate::{Api, Problem, limits};
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
-use hyperverge_control_core::correlation::RegionView;
 use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::explain_reason;
 use hyperverge_control_core::post_mortem::{
@@ -136,7 +135,7 @@ async fn load_group(
 
 fn to_post_mortem_event(event: Event) -> post_mortem::Event {
     post_mortem::Event {
-        regions: regions_from_evidence(&event.evidence),
+        regions: event.evidence_at("/input/evaluation/regions").unwrap_or_default(),
         number: event.number,
         at: event.at,
         kind: event.kind,
@@ -144,13 +143,6 @@ fn to_post_mortem_event(event: Event) -> post_mortem::Event {
         scope: event.scope.to_string(),
         summary: event.summary,
     }
-}
-
-/// Extracts the region states from a decision's stored input. Returns an empty list if they are
-/// missing or were written by an incompatible version.
-fn regions_from_evidence(evidence: &serde_json::Value) -> Vec<RegionView> {
-    let regions_json = &evidence["input"]["evaluation"]["regions"];
-    serde_json::from_value(regions_json.clone()).unwrap_or_default()
 }
 
 async fn load_deliveries(

@@ -4,7 +4,6 @@ use crate::ingest::backtest::{run_random_scenario, wait_for_clock_tick};
 use crate::ingest::confirmations;
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_api::Timestamp as ApiTimestamp;
-use hyperverge_control_core::explain::stored_planner_input;
 use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Role;
@@ -161,7 +160,7 @@ async fn replaying_results_reproduces_stored_evaluations() {
                     .await
                     .unwrap();
                 for event in events {
-                    let input = stored_planner_input(&event.evidence).unwrap();
+                    let input = event.planner_input().unwrap();
                     let load_options = LoadOptions {
                         max_results: 10_000,
                         max_missed_ranges: 1_000,
