@@ -103,6 +103,20 @@ class DamagedValues(FleetCase):
         read_evidence()
         wait_for("the log message", lambda: self.is_reported("evidence"))
 
+    def test_unreadable_fallback_plan_is_reported_and_monitors_still_alert(self) -> None:
+        self.start_control_plane()
+        agent = self.installation.connect_agent("eu")
+        agent.shut_down()
+        self.api.call("PATCH", "channels/hook", {"fallback": {"regions": ["eu"]}})
+        damage = "UPDATE fallback_plans SET sealed_envelope = x'00' WHERE sealed_envelope NOT NULL"
+        wait_for("a plan to damage", lambda: self.execute(damage) > 0)
+
+        agent.start()
+        wait_for("the log message", lambda: self.is_reported("sealed_envelope"))
+        self.failing.add("shop")
+        self.create_monitor("shop")
+        self.wait_for_notification("shop is down")
+
 
 class Writes(ShellCase):
     def setUp(self) -> None:

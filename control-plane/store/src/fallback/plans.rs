@@ -3,7 +3,7 @@
 use crate::agents::AgentState;
 use crate::channels::Channel;
 use crate::confirmations::{OpenOrder, OrderKind};
-use crate::{Row, StoreError, Tx, from_row, params, to_json_column};
+use crate::{Row, StoreError, Tx, damage, from_row, params, to_json_column};
 use hyperverge_control_base::keys::{Fingerprints, Keys};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_protocol::FALLBACK_CAPABILITY;
@@ -129,17 +129,17 @@ pub async fn list_open_orders(
     for row in tx.fetch_all(sql, params![agent_ids]).await? {
         let agent_id: String = row.get("agent_id")?;
         let ciphertext: Vec<u8> = row.get("sealed_envelope")?;
-        // The agent may have been downgraded, or the wrapping key rotated, since the plan was stored.
-        if supports_fallback(&row)?
-            && let Ok(envelope) =
-                keys.decrypt(encryption_context(&agent_id).as_bytes(), &ciphertext)
-        {
-            orders.push(OpenOrder {
-                kind: OrderKind::FallbackPlan,
-                id: row.get("id")?,
-                agent_id,
-                envelope,
-            });
+        // The agent may have been downgraded since the plan was stored.
+        if !supports_fallback(&row)? {
+            continue;
+        }
+
+        let id = row.get("id")?;
+        match keys.decrypt(encryption_context(&agent_id).as_bytes(), &ciphertext) {
+            Ok(envelope) => {
+                orders.push(OpenOrder { kind: OrderKind::FallbackPlan, id, agent_id, envelope });
+            }
+            Err(error) => damage::report("sealed_envelope", Some(id), error),
         }
     }
     Ok(orders)
