@@ -194,9 +194,13 @@ fn auth_challenges(head: &Parts) -> Option<String> {
 }
 
 /// Returns `true` if a proxy rejected a forwarded request's credentials. A 401 response without
-/// `Proxy-Authenticate` may be the target's.
+/// `Proxy-Authenticate` may be the target's, but Tinyproxy only identifies itself in the realm.
 fn is_proxy_challenge(head: &Parts) -> bool {
+    let is_tinyproxy = head
+        .headers
+        .get(WWW_AUTHENTICATE)
+        .is_some_and(|value| value == r#"Basic realm="Tinyproxy""#);
     head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
         || (head.status == StatusCode::UNAUTHORIZED
-            && head.headers.contains_key(PROXY_AUTHENTICATE))
+            && (is_tinyproxy || head.headers.contains_key(PROXY_AUTHENTICATE)))
 }

@@ -276,8 +276,12 @@ async fn http_proxy_errors_are_attributed_to_proxy() {
 
 #[tokio::test]
 async fn forwarded_401_is_a_proxy_failure_only_with_a_proxy_challenge() {
-    for (header, is_proxy_failure) in [("Proxy-Authenticate", true), ("WWW-Authenticate", false)] {
-        let headers = format!("{header}: Basic realm=\"a\"\r\n");
+    for (header, realm, is_proxy_failure) in [
+        ("Proxy-Authenticate", "a", true),
+        ("WWW-Authenticate", "a", false),
+        ("WWW-Authenticate", "Tinyproxy", true),
+    ] {
+        let headers = format!("{header}: Basic realm=\"{realm}\"\r\n");
         let proxy = Server::with_response(http_response("401 Unauthorized", &headers, "")).await;
         let observation = check("http://far.test/", via_proxy("http", &proxy, json!({}))).await;
         assert_eq!(observation.reason == Some(Reason::Proxy), is_proxy_failure, "{header}");
