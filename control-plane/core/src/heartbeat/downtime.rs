@@ -3,6 +3,9 @@
 //! A job isn't marked as down if its missing ping could have been sent during the downtime. Instead
 //! it has no data until its next deadline, which is at least a full grace period after the
 //! downtime.
+//!
+//! Later downtimes are excused too, but only until the control plane has been running for one whole
+//! deadline without a ping. Otherwise, regular restarts would hide a dead job indefinitely.
 
 use super::{NoData, PingHistory, schedule, status_from_pings};
 use crate::time::Timestamp;
@@ -20,9 +23,17 @@ pub(super) fn assume_lost_pings(
 ) -> Option<(PingHistory, NoData)> {
     let mut assumed_pings = PingHistory { downtimes: Vec::new(), ..pings.clone() };
     let mut no_data: Option<NoData> = None;
+    let mut excused_until: Option<Timestamp> = None;
     let grace = schedule::to_time_delta(spec.heartbeat.grace);
 
     for downtime in pings.downtimes.iter().filter(|_| pings.failure.is_none()) {
+        if let Some(until) = &mut excused_until {
+            if *until <= downtime.start {
+                break;
+            }
+            *until = until.saturating_add(downtime.end - downtime.start);
+        }
+
         let ping_window = schedule::expected_ping_window(spec, &assumed_pings);
         if downtime.end <= ping_window.start || ping_window.end <= downtime.start {
             continue;
@@ -40,6 +51,7 @@ pub(super) fn assume_lost_pings(
         (assumed_pings.started_at, assumed_pings.ended_at) = (None, Some(reported_at));
         // The lost ping's real time is unknown, so the next ping can't be predicted as precisely.
         assumed_pings.recent_pings.clear();
+        excused_until.get_or_insert(schedule::expected_ping_window(spec, &assumed_pings).end);
     }
     no_data.map(|no_data| (assumed_pings, no_data))
 }
@@ -96,6 +108,38 @@ mod tests {
                 states(&hourly_spec, downtime, [64, 65, 70, 71]),
                 ["up", missed, missed, missed]
             );
+        }
+    }
+
+    /// Returns whether a job that last pinged at minute 0 is down at `minute`, given the minutes at
+    /// which one-minute restarts began.
+    fn is_down(spec: &MonitorSpec, restarts: impl Iterator<Item = i64>, minute: i64) -> bool {
+        let past_restarts = restarts.take_while(|start| *start < minute);
+        let downtimes = past_restarts.map(|start| ts(start * MINUTE)..ts((start + 1) * MINUTE));
+        let pings = PingHistory {
+            ended_at: Some(ts(0)),
+            downtimes: downtimes.collect(),
+            ..PingHistory::default()
+        };
+        job_status(spec, &pings, ts(minute * MINUTE)).fault.is_some()
+    }
+
+    #[test]
+    fn regular_restarts_do_not_hide_a_dead_job() {
+        let spec = spec(r#""interval": "1m""#);
+        let restarts = || (3..).step_by(5);
+        assert!(!is_down(&spec, restarts(), 14));
+        for minute in 15..60 {
+            assert!(is_down(&spec, restarts(), minute), "minute {minute}");
+        }
+    }
+
+    #[test]
+    fn two_consecutive_lost_pings_do_not_alert() {
+        for options in [r#""interval": "1h""#, r#""heartbeat": {"cron": "0 * * * *"}"#] {
+            let spec = spec(options);
+            assert!(!is_down(&spec, [60, 120].into_iter(), 184), "{options}");
+            assert!(is_down(&spec, [60, 120].into_iter(), 186), "{options}");
         }
     }
 
