@@ -64,11 +64,14 @@ pub struct StateRow {
 impl StateRow {
     /// Resets the state when an unreliable agent is trusted again, so that the next check decides
     /// it. Only the fields that detect duplicate and out-of-order reports are kept.
+    ///
+    /// A check that was still running at `trusted_at` is ignored too, as it is in the history.
+    /// `trusted_at` is `None` if another agent takes over instead.
     #[must_use]
-    pub fn reset_after_distrust(self) -> Self {
+    pub fn reset_after_distrust(self, trusted_at: Option<Timestamp>) -> Self {
         Self {
             reason: Some(DISTRUSTED.to_owned()),
-            streak_broken_at: self.latest_check_at,
+            streak_broken_at: self.latest_check_at.max(trusted_at),
             ..self.reset_to_unknown()
         }
     }
@@ -271,7 +274,11 @@ impl StreakCounter {
                 self.record_missed(*last_slot, reason);
             }
             SlotReport::Check(check) => {
-                if now - check.started_at > MAX_REPORT_AGE || self.is_duplicate(check) {
+                let broken_at = self.row.as_ref().and_then(|row| row.streak_broken_at);
+                if now - check.started_at > MAX_REPORT_AGE
+                    || self.is_duplicate(check)
+                    || broken_at.is_some_and(|at| check.started_at <= at)
+                {
                     return ReportDisposition::HistoryOnly;
                 }
                 let latest_check_at = match &self.row {
@@ -292,7 +299,10 @@ impl StreakCounter {
     fn discard_future_timestamps(&mut self, now: Timestamp) {
         let is_in_future = |at: Timestamp| at.saturating_since(now) > MAX_CLOCK_SKEW;
         self.latest_check = self.latest_check.filter(|latest| !is_in_future(latest.started_at));
-        if let Some(row) = self.row.take_if(|row| row.latest_check_at.is_some_and(is_in_future)) {
+        let is_row_in_future = |row: &mut StateRow| {
+            row.latest_check_at.max(row.streak_broken_at).is_some_and(is_in_future)
+        };
+        if let Some(row) = self.row.take_if(is_row_in_future) {
             let row = StateRow {
                 latest_check_at: None,
                 streak_broken_at: None,
@@ -329,8 +339,7 @@ impl StreakCounter {
     ) -> ReportDisposition {
         let slot = self.latest_slot_after(check);
         let Some(row) = &mut self.row else { return ReportDisposition::HistoryOnly };
-        let is_stale = latest_check_at - check.started_at > self.thresholds.stale_after;
-        if is_stale || row.streak_broken_at.is_some_and(|at| check.started_at <= at) {
+        if latest_check_at - check.started_at > self.thresholds.stale_after {
             return ReportDisposition::HistoryOnly;
         }
 

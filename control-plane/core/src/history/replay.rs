@@ -195,7 +195,7 @@ impl<'a> Replay<'a> {
                     history.assignment_at(*region_id, now).map(|assignment| &assignment.agent_id);
                 let needs_reset = row.state != RegionState::Up || row.failures > 0;
                 if assignee == Some(&period.agent_id) && needs_reset {
-                    *row = row.clone().reset_after_distrust();
+                    *row = row.clone().reset_after_distrust(period.until);
                 }
             }
         }

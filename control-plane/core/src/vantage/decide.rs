@@ -318,10 +318,11 @@ impl TrustChanges {
         &self,
         key: (MonitorId, RegionId),
         row: &StateRow,
+        now: Timestamp,
     ) -> Option<StateRow> {
         let is_steady = row.state == RegionState::Up && row.failures == 0;
         let needs_reset = self.recovered_agent_assignments.contains(&key) && !is_steady;
-        needs_reset.then(|| row.clone().reset_after_distrust())
+        needs_reset.then(|| row.clone().reset_after_distrust(Some(now)))
     }
 
     /// Returns the `Condition` that opens an incident for a faulty agent or region.

@@ -118,6 +118,7 @@ pub(super) async fn reset_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &TrustChanges,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let monitors: Vec<MonitorId> = changes.monitors_of_recovered_agents().into_iter().collect();
     if monitors.is_empty() {
@@ -126,7 +127,7 @@ pub(super) async fn reset_states(
     for (monitor_id, region_id, row) in
         states::load_region_states(tx, organisation_id, monitors).await?
     {
-        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row) {
+        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row, now) {
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }

@@ -222,7 +222,7 @@ async fn reset_unreliable_region_states(
         states::load_region_states(tx, organisation_id, monitors).await?
     {
         if monitor_regions.contains(&(monitor_id, region_id)) {
-            let row = row.reset_after_distrust();
+            let row = row.reset_after_distrust(None);
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }

@@ -71,7 +71,7 @@ pub(super) fn update_agent_trust(
         for region in &topology.monitors[monitor].regions {
             let key = (topology.monitors[monitor].id, topology.regions[*region].id);
             let row = db.region_states.get(&(monitor, *region));
-            if let Some(row) = row.and_then(|row| changes.reset_region_state(key, row)) {
+            if let Some(row) = row.and_then(|row| changes.reset_region_state(key, row, now)) {
                 db.region_states.put((monitor, *region), row);
             }
         }

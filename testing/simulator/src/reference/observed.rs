@@ -249,7 +249,8 @@ impl Observations {
         (state.last_conclusive_at, state.agent) = (Some(result.started_at), result.agent);
     }
 
-    /// Discards an agent's earlier failures once it is no longer considered faulty.
+    /// Discards an agent's earlier failures once it is no longer considered faulty, including those
+    /// of checks that are still running.
     pub(super) fn on_trust_regained(&mut self, ctx: &CheckContext<'_>, agent: AgentIndex) {
         let region = ctx.topology.agents[agent].region;
         for monitor in 0..self.states.len() {
@@ -259,7 +260,7 @@ impl Observations {
                 && (state.is_down || state.failures > 0)
             {
                 let slot = state.slot;
-                let last_result_at = state.last_result_at;
+                let last_result_at = state.last_result_at.max(Some(ctx.control.clock(ctx.now)));
                 *state = RegionState {
                     slot,
                     last_result_at,
