@@ -40,7 +40,7 @@ fn print_explanation(explanation: &MomentExplanation) {
             )
         }
         Some(ExplanationSource::Rebuilt) => format!("Status on {at}, reconstructed from:"),
-        Some(ExplanationSource::Forgotten) => format!("Results from {at} are no longer retained"),
+        Some(ExplanationSource::Forgotten) => format!("No check results are available for {at}"),
         None => format!("Status on {at}"),
     });
 

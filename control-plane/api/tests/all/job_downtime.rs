@@ -5,6 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_core::time_text::rfc3339;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_scheduler::liveness;
 use hyperverge_control_store::{Dialect, Store, params, presence};
@@ -149,6 +150,14 @@ async fn failed_job_has_unknown_history_while_no_api_was_running() {
         let minutes =
             |state: &str| history["items"][0]["time"][state].as_f64().unwrap() as i64 / 60;
         assert_eq!([minutes("down"), minutes("unknown")], [10, 90]);
+
+        for (minutes_ago, was_offline) in [(95, false), (45, true)] {
+            let at = rfc3339(now - TimeDelta::from_mins(minutes_ago));
+            let explanation =
+                job.editor.get(&format!("{}/explain?at={at}", job.monitor_path)).await;
+            let caveats = explanation["unknown"].to_string();
+            assert_eq!(caveats.contains("offline"), was_offline, "{caveats}");
+        }
         assert_eq!(job.verdict().await, "down");
         assert_eq!(job.editor.get("/api/v1/incidents").await["items"][0]["state"], "open");
     })

@@ -69,10 +69,7 @@ pub fn list_caveats(
         ),
     });
     caveats.push("Silences, maintenance windows, dependencies and groups are ignored.".into());
-    caveats.push(
-        "Control plane downtime is not recorded, so agents appear offline during those periods."
-            .into(),
-    );
+    caveats.push("Agents appear offline while the control plane was down.".into());
     if stats.undated > 0 {
         caveats
             .push(format!("{} results without a reliable timestamp were excluded.", stats.undated));

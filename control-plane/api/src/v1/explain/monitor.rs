@@ -13,6 +13,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_api_types::{ExplanationSource, timestamp};
+use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::backtest::InputStats;
 use hyperverge_control_core::correlation::{Evaluation, MonitorRegion, Scope};
 use hyperverge_control_core::explain::{MonitorAtTime, explain_notification_state};
@@ -26,9 +27,12 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::format_utc;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::history::{self, Check, IncidentDelivery, LoadOptions, MonitorSpan};
-use hyperverge_control_store::{StoreError, Tx, confirmations, monitors, record, suppressions};
+use hyperverge_control_store::{
+    StoreError, Tx, confirmations, monitors, presence, record, suppressions,
+};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
+use std::ops::Range;
 
 /// Maximum number of checks returned per region.
 const MAX_CHECKS_PER_REGION: usize = 5;
@@ -94,12 +98,14 @@ pub(super) async fn explain(
     };
     let suppression = load_suppression(&mut tx, organisation_id, &replay, evaluation, at).await?;
     let correction = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
+    let downtimes = presence::downtime_periods(&mut tx, Role::Api, at, now).await?;
     drop(tx);
 
     let retention_notice = super::notifications::retention_summary(&api, at, now);
     let caveats = describe_missing_data(
         &load_stats,
         (results_unavailable && !is_heartbeat).then_some(retention_days),
+        downtimes.into_iter().find(|downtime| downtime.contains(&at)),
     );
     let rebuilt_from = match replayed_evaluation {
         Some(_) if stored_evaluation.is_none() => {
@@ -292,12 +298,16 @@ fn describe_replay_inputs(
     descriptions
 }
 
-fn describe_missing_data(load_stats: &InputStats, expired_after_days: Option<u32>) -> Vec<String> {
-    let mut caveats = vec![
-        "The control plane's own downtime is not recorded, so it may have been offline at the \
-         time."
-            .to_owned(),
-    ];
+fn describe_missing_data(
+    load_stats: &InputStats,
+    expired_after_days: Option<u32>,
+    downtime: Option<Range<Timestamp>>,
+) -> Vec<String> {
+    let mut caveats = Vec::new();
+    if let Some(Range { start, end }) = downtime {
+        let (start, end) = (format_utc(start), format_utc(end));
+        caveats.push(format!("The control plane was offline from {start} until {end}."));
+    }
     if let Some(days) = expired_after_days {
         caveats.push(format!(
             "Check results for this time have been deleted, because they are only kept for \
