@@ -60,11 +60,17 @@ fn next_run(cron: &Crontab, started_at: Timestamp, ended_at: Timestamp) -> Optio
     })
 }
 
-/// Returns when the first run that starts at or after `at` is due.
-pub(super) fn first_due_from(spec: &MonitorSpec, at: Timestamp) -> Timestamp {
+/// Returns the time range in which the first run that starts at or after `at` should ping.
+pub(super) fn first_ping_window(spec: &MonitorSpec, at: Timestamp) -> Range<Timestamp> {
+    let grace = to_time_delta(spec.heartbeat.grace);
     match parse_crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => cron.next_after(at - TimeDelta::MILLISECOND).unwrap_or(Timestamp::MAX),
-        Ok(None) | Err(_) => at.saturating_add(to_time_delta(spec.interval)),
+        Ok(Some(cron)) => {
+            let due_at = cron.next_after(at - TimeDelta::MILLISECOND).unwrap_or(Timestamp::MAX);
+            due_at..due_at.saturating_add(grace)
+        }
+        Ok(None) | Err(_) => {
+            at..at.saturating_add(to_time_delta(spec.interval)).saturating_add(grace)
+        }
     }
 }
 
