@@ -200,9 +200,9 @@ class Readiness(FleetCase):
         self.create_monitor("blog")
 
         def with_maintenance_window(
-            monitor: str, hours: int, **fields: Any
+            monitor: str, hours: int, starts_in_hours: int = 0, **fields: Any
         ) -> AbstractContextManager[None]:
-            now = datetime.now(UTC)
+            now = datetime.now(UTC) + timedelta(hours=starts_in_hours)
             return self.with_created_resource(
                 "maintenance-windows",
                 matchers={"monitors": [monitor]},
@@ -216,6 +216,10 @@ class Readiness(FleetCase):
         with with_maintenance_window("shop", 48):
             self.expect_problem("muted_monitors", "for: shop.")
         with with_maintenance_window("shop", 24, repeats={"time_zone": "UTC"}):
+            self.expect_problem("muted_monitors", "for: shop.")
+        with with_maintenance_window("shop", 20, starts_in_hours=10):
+            self.assertNotIn("muted_monitors", str(self.api.call("GET", "readiness")))
+        with with_maintenance_window("shop", 48, starts_in_hours=10):
             self.expect_problem("muted_monitors", "for: shop.")
         with with_maintenance_window("*", 1):
             self.expect_problem("muted_monitors", "for: blog, shop.")
