@@ -122,6 +122,9 @@ pub struct RecoveryText {
     /// Whether the monitor failed because a target that should be unreachable responded.
     #[serde(default, skip_serializing_if = "is_default")]
     pub was_inverted: bool,
+    /// The regions that were still failing, although they were too few for the quorum.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub failing_regions: Vec<String>,
 }
 
 impl Details {

@@ -176,6 +176,10 @@ pub(super) fn recovered_condition(
             &regions_without_data,
             &remaining_warning,
         ));
+        // An unconfirmed outage ends without waiting for the failed regions' next checks.
+        if open_incident.max_down_scope.is_some() {
+            text.failing_regions = sentence::still_failing_regions(evaluation);
+        }
         sentence::recovery_summary(&input.name, duration, text, None)
     };
 

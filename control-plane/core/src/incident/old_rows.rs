@@ -92,7 +92,7 @@ fn parse_recovery(summary: &str) -> Option<RecoveryText> {
     let rest = rest.split(&format!(". {LATE_DETECTION_PHRASE}")).next().unwrap_or(rest);
     let (duration, rest) = rest.split_at(rest.find([';', '.']).unwrap_or(rest.len()));
     let no_data_note = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
-    Some(RecoveryText { no_data_note, suffix: rest.to_owned(), was_inverted: false })
+    Some(RecoveryText { no_data_note, suffix: rest.to_owned(), ..RecoveryText::default() })
 }
 
 /// Reconstructs the failure for a monitor's open incident, if it has reached the quorum.

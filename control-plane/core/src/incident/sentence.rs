@@ -158,7 +158,7 @@ pub(super) fn describe_cause(cause: &str, regions: &[RegionView]) -> String {
 pub(super) fn recovery_summary(
     name: &str,
     duration: TimeDelta,
-    RecoveryText { no_data_note, suffix, was_inverted }: &RecoveryText,
+    RecoveryText { no_data_note, suffix, was_inverted, .. }: &RecoveryText,
     delay: Option<DetectionDelay>,
 ) -> String {
     let duration_text = format_elapsed(duration);
@@ -201,7 +201,7 @@ pub(super) fn recovery_text(
         Some(error) if no_data_note.is_some() => format!(". Last error: {error}"),
         _ => past_cause_clause(open_incident),
     };
-    RecoveryText { no_data_note, suffix: cause + suffix, was_inverted }
+    RecoveryText { no_data_note, suffix: cause + suffix, was_inverted, failing_regions: Vec::new() }
 }
 
 /// Returns a clause such as ` (connection refused)`.
@@ -285,8 +285,7 @@ pub(super) fn stopped_summary(
 /// Describes the warning that remains after an outage, if any, for example
 /// `. It is still failing in eu-west: HTTP 500`.
 pub(super) fn describe_remaining_warning(evaluation: &Evaluation) -> Option<String> {
-    let down_regions: Vec<&str> =
-        evaluation.regions_in(RegionState::Down).map(|region| region.region.as_str()).collect();
+    let down_regions = still_failing_regions(evaluation);
     let status = match evaluation.verdict {
         Verdict::Degraded => "is still degraded".to_owned(),
         _ if evaluation.is_locally_slow() => {
@@ -297,6 +296,16 @@ pub(super) fn describe_remaining_warning(evaluation: &Evaluation) -> Option<Stri
     };
     let cause = evaluation.cause.as_deref().map(|cause| describe_cause(cause, &evaluation.regions));
     Some(format!(". It {status}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
+}
+
+/// Returns the names of the regions that are down, unless they are only waiting for
+/// `recover_after` successful checks.
+pub(super) fn still_failing_regions(evaluation: &Evaluation) -> Vec<String> {
+    let is_failing = |region: &&RegionView| {
+        evaluation.last_failed_at.is_some() || region.reason.as_deref() == Some(FAILURE_RATE)
+    };
+    let regions = evaluation.regions_in(RegionState::Down).filter(is_failing);
+    regions.map(|region| region.region.clone()).collect()
 }
 
 /// Describes why a region has no data, if `reason` is one of the control plane's own reason codes.

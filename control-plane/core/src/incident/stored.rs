@@ -9,9 +9,12 @@ use crate::overload::is_late;
 use crate::recovery::{FailedRegion, Proof};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Reason;
 use std::collections::BTreeMap;
+
+/// The shortest gap in checks that makes an outage's duration an estimate.
+const MIN_UNCHECKED_GAP: TimeDelta = TimeDelta::from_secs(90);
 
 /// An incident, as stored in the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,6 +98,15 @@ impl Incident {
     ) -> bool {
         let missing_from = is_late(complete_through, now).then_some(complete_through);
         missing_from.into_iter().chain(late_from).any(|from| Some(from) < self.ended_at())
+    }
+
+    /// Returns `true` if an outage may have ended well before the check that showed its recovery. Checks
+    /// are missing if the agents stopped, or after a restore.
+    pub fn may_have_ended_unchecked(&self, last_failed_at: Timestamp, interval: TimeDelta) -> bool {
+        let max_gap = interval.saturating_mul(2).max(MIN_UNCHECKED_GAP);
+        self.paged
+            && self.cause.as_deref() != Some(FAILURE_RATE)
+            && self.ended_at().is_some_and(|ended_at| ended_at - last_failed_at > max_gap)
     }
 
     /// Returns `true` if the incident affects status page visitors, because it is or was a full or

@@ -118,7 +118,12 @@ fn recovery_topic(notice: &Notice, failure: &Notice) -> Option<String> {
         _ => describe_cause(failure),
     };
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
-    Some(format!("{}: {recovery}{cause}", describe_subject(notice)))
+    let remainder = match notice.resolution().map(|end| end.failing_regions.as_slice()) {
+        None | Some([]) => String::new(),
+        Some([region]) => format!(", but still failing in {}", sanitise_line(region)),
+        Some(regions) => format!(", but still failing in {} regions", regions.len()),
+    };
+    Some(format!("{}: {recovery}{cause}{remainder}", describe_subject(notice)))
 }
 
 /// Returns a phrase such as `recovered after 6m 9s`, or `None` if the notice isn't a recovery.
@@ -132,7 +137,8 @@ fn describe_recovery(notice: &Notice) -> Option<String> {
         _ if cause == AGENT_OFFLINE => "back online",
         _ => "resolved",
     };
-    Some(format!("{verb} after {}", format_downtime(notice)?))
+    let qualifier = if notice.is_duration_uncertain() { "about " } else { "" };
+    Some(format!("{verb} after {qualifier}{}", format_downtime(notice)?))
 }
 
 fn topic(notice: &Notice) -> String {

@@ -269,7 +269,8 @@ fn build_notes(notice: &Notice, context: &DeliveryContext) -> Vec<String> {
 
     if notice.is_duration_uncertain() && notice.digest.is_none() {
         notes.push(
-            "The duration is an estimate, because some check results are delayed.".to_owned(),
+            "The duration is an estimate, because some check results are delayed or missing."
+                .to_owned(),
         );
     }
     if notice.realert.is_new && notice.digest.is_none() {

@@ -254,10 +254,13 @@ pub struct NoticeEnd {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "late")]
     pub delay_reason: Option<String>,
-    /// Whether results that haven't been processed yet may change the duration.
+    /// Whether the duration is an estimate, because results are delayed or missing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "duration_uncertain")]
     pub is_duration_uncertain: bool,
+    /// The regions that were still failing, although they were too few for the quorum.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failing_regions: Vec<String>,
 }
 
 impl NoticeEnd {
@@ -282,6 +285,7 @@ impl From<StoredResolution> for NoticeEnd {
             reason,
             delay_reason: None,
             is_duration_uncertain: false,
+            failing_regions: Vec::new(),
         }
     }
 }

@@ -34,6 +34,9 @@ impl PagingSnapshot {
             end: incident.details.end.map(|end| NoticeEnd {
                 delay_reason: incident.details.delay.map(DetectionDelay::description),
                 is_duration_uncertain: self.uncertain_durations.contains(&incident.id),
+                failing_regions: (incident.details.recovery.iter())
+                    .flat_map(|recovery| recovery.failing_regions.clone())
+                    .collect(),
                 ..end.into()
             }),
             title: monitor

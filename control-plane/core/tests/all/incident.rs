@@ -254,6 +254,23 @@ fn single_region_failure_after_unconfirmed_outage_is_not_flapping() {
 }
 
 #[test]
+fn recovering_region_is_not_reported_as_still_failing() {
+    let mut fixture = IncidentFixture::default();
+    fixture.observe(&[D, D, D], 2_000);
+    let summary = |last_failed_at| {
+        let evaluation = Evaluation { last_failed_at, ..evaluate_states(&[D, O, O]) };
+        let input = Input {
+            recovery_window: Some(ms(60_000)),
+            settle_until: Some(ts(70_000)),
+            ..incident_input(fixture.open_incident.clone(), evaluation)
+        };
+        plan(&input, ts(71_000)).change.unwrap().summary
+    };
+    assert!(summary(Some(ts(69_000))).contains("still failing in region-0"));
+    assert!(!summary(None).contains("still failing"), "{}", summary(None));
+}
+
+#[test]
 fn regional_failure_ends_at_first_successful_check() {
     let mut fixture = IncidentFixture::default();
     fixture.observe(&[D, O, O], 2_000);

@@ -5,6 +5,8 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
+use hyperverge_control_store::results::{self, NewResult, Origin};
+use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
@@ -87,9 +89,52 @@ async fn outage_resolves_while_one_region_keeps_failing() {
         assert_eq!(env.notifications_since(1).await, ["hook resolved shop"]);
         let [local_incident, outage] = env.incidents().await.try_into().unwrap();
         assert!(outage.summary.contains("is still failing in eu-west"), "{}", outage.summary);
+        assert_eq!(outage.details.recovery.unwrap().failing_regions, ["eu-west"]);
         assert_eq!((local_incident.scope, local_incident.resolved_at), (Scope::Local, None));
     })
     .await;
+}
+
+#[tokio::test]
+async fn duration_is_an_estimate_if_checks_are_missing_before_the_recovery() {
+    for (last_failed_minutes_ago, is_estimate) in [(15, true), (1, false)] {
+        on_both_databases(async |store| {
+            let mut env = MultiRegionFixture::new(store, 3).await;
+            let shop = env.create_monitor("shop", "shop.example", json!({})).await;
+            report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
+            env.deliver_and_advance(TimeDelta::from_mins(20)).await;
+
+            let mut tx = env.begin().await;
+            let now = tx.now().await.unwrap();
+            let (region_id, agent) = env.region_agent(0);
+            let origin = Origin {
+                organisation_id: env.organisation(),
+                region_id,
+                agent_id: agent.to_owned(),
+                undated: false,
+                received_at: now,
+                complete_through: None,
+            };
+            let failed_at = (now - TimeDelta::from_mins(last_failed_minutes_ago)).to_micros();
+            let failure = NewResult {
+                monitor_id: shop,
+                revision: 1,
+                due: failed_at,
+                started: failed_at,
+                ended: failed_at,
+                outcome: i32::from(Outcome::Fail).into(),
+                ..NewResult::default()
+            };
+            results::insert(&mut tx, &origin, &[failure]).await.unwrap();
+            tx.commit().await.unwrap();
+
+            report_and_correlate(&mut env, shop, &[]).await;
+            let (_, recovery) = env.outbox().await.pop().unwrap();
+            assert_eq!(recovery.kind, NoticeKind::Resolved);
+            assert_eq!(recovery.is_duration_uncertain(), is_estimate);
+        })
+        .await;
+    }
 }
 
 #[tokio::test]

@@ -165,12 +165,13 @@ async fn load_context(
         open_incidents.iter().filter_map(|incident| incident.monitor_id()).collect();
     let starts = record::load_uncertain_starts(tx, organisation_id, &monitor_ids).await?;
     paging.uncertain_starts = starts.iter().map(|start| start.incident_id).collect();
-    paging.uncertain_durations =
-        record::find_uncertain_durations(tx, organisation_id, incidents, now).await?;
     let ids_to_reevaluate = if needs_latest_results { monitor_ids } else { Vec::new() };
     paging.monitors =
         load_monitor_facts(tx, organisation_id, incidents, &ids_to_reevaluate, now).await?;
     load_latest_outcomes(tx, organisation_id, incidents, &mut paging.monitors).await?;
+    paging.uncertain_durations =
+        record::find_uncertain_durations(tx, organisation_id, incidents, &paging.monitors, now)
+            .await?;
     paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
     Ok(())
 }

@@ -3,10 +3,12 @@
 
 use crate::history::{MonitorSpan, group_by_monitor};
 use crate::incidents::Incident;
-use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, intents, params};
+use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, intents, outage_tails, params};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::paging::{DeferredNotification, QueuedNotification, StoredReason};
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::paging::{
+    DeferredNotification, MonitorFacts, QueuedNotification, StoredReason,
+};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -126,11 +128,12 @@ pub async fn load_deferred_notifications(
     })
 }
 
-/// Returns the resolved incidents whose duration may still be corrected by late results.
+/// Returns the resolved incidents whose duration is an estimate, because results are late or missing.
 pub async fn find_uncertain_durations(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
+    monitors: &BTreeMap<MonitorId, MonitorFacts>,
     now: Timestamp,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
     let resolved = || {
@@ -153,9 +156,30 @@ pub async fn find_uncertain_durations(
     let watermarks: BTreeMap<&MonitorId, Timestamp> = starts.keys().zip(watermarks).collect();
     let late_starts =
         find_with_late_results(tx, organisation_id, starts.keys().copied().collect()).await?;
+
+    let outages: Vec<_> = resolved()
+        .map(|(incident, monitor_id)| MonitorSpan {
+            organisation_id,
+            monitor_id,
+            from: incident.started_at,
+            until: incident.ended_at().unwrap_or(now),
+        })
+        .collect();
+    let tails = outage_tails::load_provisional(tx, organisation_id, &outages).await?;
+    let last_failures: BTreeMap<_, _> =
+        tails.into_iter().map(|(id, tail)| ((id, Some(tail.end)), tail.start)).collect();
+    let ended_unchecked = |incident: &Incident, id: MonitorId| {
+        let last_failure = last_failures.get(&(id, incident.ended_at()));
+        last_failure.zip(monitors.get(&id)).is_some_and(|(at, monitor)| {
+            let interval = TimeDelta::from_std(monitor.spec.interval.0);
+            incident.may_have_ended_unchecked(*at, interval)
+        })
+    };
+
     Ok(resolved()
         .filter(|(incident, id)| {
             incident.is_duration_uncertain(watermarks[id], late_starts.get(id).copied(), now)
+                || ended_unchecked(incident, *id)
         })
         .map(|(incident, _)| incident.id)
         .collect())

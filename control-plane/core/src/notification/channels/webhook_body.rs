@@ -69,6 +69,8 @@ pub(super) struct WebhookData<'a> {
 struct EndData<'a> {
     kind: &'a str,
     reason: &'a Option<String>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    failing_regions: &'a [String],
 }
 
 /// Additional fields that are only included in late notifications.
@@ -128,7 +130,11 @@ impl<'a> WebhookBody<'a> {
             opened_at: rfc3339(notice.opened_at),
             resolved_at: notice.resolved_at.map(rfc3339),
             recovered_at: notice.recovered_at.or(notice.resolved_at).map(rfc3339),
-            end: notice.resolution().map(|end| EndData { kind: &end.kind, reason: &end.reason }),
+            end: notice.resolution().map(|end| EndData {
+                kind: &end.kind,
+                reason: &end.reason,
+                failing_regions: &end.failing_regions,
+            }),
             runbook: &notice.runbook,
             output: &notice.output,
             response: outgoing.message.fact(Fact::RESPONSE),

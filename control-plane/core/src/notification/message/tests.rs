@@ -4,8 +4,8 @@ use super::*;
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::sample::sample_message;
 use crate::notification::{ChannelConfig, ChannelKind, Payload};
-use crate::notification::{NoticeRegion, NoticeSubject};
-use crate::recovery::{IncidentCloseReason, ResolutionOutcome, StoredResolution};
+use crate::notification::{NoticeEnd, NoticeRegion, NoticeSubject};
+use crate::recovery::{EndKind, IncidentCloseReason, ResolutionOutcome, StoredResolution};
 use crate::time::units::{ms, ts};
 use proptest::prelude::*;
 use serde_json::json;
@@ -84,6 +84,15 @@ fn headline_shows_monitor_title_and_body_adds_its_name() {
     let message = compose(&notice, None, &on_time_context(&notice));
     assert!(message.headline.starts_with("[DOWN] Shop (EU): "), "{}", message.headline);
     assert_eq!(message.fact("Monitor"), Some("checkout-api"));
+}
+
+#[test]
+fn recovery_headline_names_the_region_that_still_fails() {
+    let resolution = StoredResolution { kind: EndKind::Recovered, reason: None };
+    let end = NoticeEnd { failing_regions: vec!["eu-west".into()], ..resolution.into() };
+    let notice = Notice { end: Some(end), ..notice(NoticeKind::Resolved) };
+    let headline = compose(&notice, None, &on_time_context(&notice)).headline;
+    assert!(headline.ends_with(", but still failing in eu-west"), "{headline}");
 }
 
 #[test]
