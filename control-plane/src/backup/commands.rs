@@ -75,7 +75,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     let created_backup = if args.writes_to_stdout() {
         super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
     } else {
-        check_destination(&settings, &args.file)?;
+        check_destination(&settings, &args.file).await?;
         super::create(&settings, &args.file, args.overwrite, &passphrase).await?
     };
 

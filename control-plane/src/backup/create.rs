@@ -74,9 +74,9 @@ pub async fn create(
 
 /// Fails if a backup at a path that the user chose would destroy anything but an earlier backup.
 ///
-/// Only the header of an existing file is checked, so that a damaged backup can be replaced. An
-/// empty file, such as one from `mktemp`, has nothing to lose.
-pub(super) fn check_destination(settings: &Settings, file: &Path) -> Result<(), BackupError> {
+/// An unreadable SQLite file is assumed to be a damaged backup, which can be replaced. An empty
+/// file, such as one from `mktemp`, has nothing to lose.
+pub(super) async fn check_destination(settings: &Settings, file: &Path) -> Result<(), BackupError> {
     let reject = |reason| {
         let reason = format!("{reason}; choose another path for the backup");
         Err(BackupError::InvalidFile { path: file.to_owned(), reason })
@@ -92,7 +92,10 @@ pub(super) fn check_destination(settings: &Settings, file: &Path) -> Result<(), 
             .and_then(|file| file.take(SQLITE_HEADER.len() as u64).read_to_end(&mut header))
             .map_err(io_error(file))?;
     }
-    if !metadata.is_file() || !SQLITE_HEADER.starts_with(&header) {
+    if !metadata.is_file()
+        || !SQLITE_HEADER.starts_with(&header)
+        || (!header.is_empty() && manifest::is_absent(file).await)
+    {
         return reject("already exists and is not a backup");
     }
     Ok(())

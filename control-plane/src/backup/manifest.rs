@@ -51,6 +51,13 @@ pub(super) struct BackupManifest {
     pub(super) keys: EncryptedKeys,
 }
 
+/// Returns `true` if `path` is a readable SQLite database that has no manifest.
+pub(super) async fn is_absent(path: &Path) -> bool {
+    let Ok(mut connection) = open_backup(path).await else { return false };
+    let query = sqlx::query("SELECT 1 FROM sqlite_master WHERE name = 'hyperverge_backup'");
+    matches!(query.fetch_optional(&mut connection).await, Ok(None))
+}
+
 impl BackupManifest {
     /// Writes the manifest to the SQLite file at `path`, which must not be in use.
     pub(super) async fn write(&self, path: &Path) -> Result<(), BackupError> {

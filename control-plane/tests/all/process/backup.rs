@@ -104,7 +104,9 @@ fn overwrite_only_replaces_a_backup_or_an_empty_file() {
     let url = installation.database_url();
     let database = url.trim_start_matches("sqlite:").split('?').next().unwrap();
     let database_files = ["", "-wal", "-shm"].map(|suffix| format!("{database}{suffix}"));
-    let other_files = ["passphrase", "keys/wrapping.key"].map(|name| installation.path_to(name));
+    fs::copy(database, installation.path().join("other.db")).unwrap();
+    let other_files =
+        ["passphrase", "keys/wrapping.key", "other.db"].map(|name| installation.path_to(name));
     for file in database_files.iter().chain(&other_files) {
         let stderr = installation.run_err(&["backup", "--overwrite", file], &[PASSPHRASE_ENV]);
         assert!(stderr.contains("choose another path for the backup"), "{file}: {stderr}");
