@@ -79,11 +79,7 @@ impl Credentials<'_> {
 /// Converts an `Authorization` value to bearer authentication. Anything other than a well-formed
 /// bearer token is kept as a header.
 fn auth_from_header(header: &str, headers: &mut Headers) -> Option<Auth> {
-    let is_valid_token = |token: &&str| {
-        (1..=crate::limits::MAX_CREDENTIAL_BYTES).contains(&token.len())
-            && token.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~+/=".contains(&b))
-    };
-    let token = header.strip_prefix("Bearer ").filter(is_valid_token);
+    let token = header.strip_prefix("Bearer ").filter(|token| Auth::is_valid_bearer_token(token));
     if token.is_none() {
         headers.add("Authorization", header);
     }

@@ -591,7 +591,7 @@ fn malformed_credentials_are_rejected() {
             "http",
             json!({ "auth": { "bearer": token } }),
             "http.auth.bearer must be the token without the Bearer prefix: 1 to 4096 letters, \
-             digits and -._~+/=",
+             digits and -._~+/=; send any other token in an Authorization header",
         );
     }
     assert_rejected(

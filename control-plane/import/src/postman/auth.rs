@@ -134,10 +134,17 @@ pub(super) fn apply(
         other => return Err(format!("`{other}` authentication is not supported")),
     };
 
-    // Omit the header if the bearer token is empty, as Postman does.
-    if auth != Auth::Bearer(String::new()) {
-        remove_header(step, "Authorization");
-        step.auth = Some(auth);
+    match auth {
+        // Omit the header if the bearer token is empty, as Postman does.
+        Auth::Bearer(token) if token.is_empty() => {}
+        // A token with `{` refers to a variable or secret, whose value isn't known yet.
+        Auth::Bearer(token) if !token.contains('{') && !Auth::is_valid_bearer_token(&token) => {
+            set_header(step, "Authorization", &format!("Bearer {token}"));
+        }
+        auth => {
+            remove_header(step, "Authorization");
+            step.auth = Some(auth);
+        }
     }
     Ok(())
 }

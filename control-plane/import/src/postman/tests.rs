@@ -57,6 +57,16 @@ item:
 }
 
 #[test]
+fn bearer_token_with_other_characters_becomes_a_header() {
+    let items = r#"
+item:
+  - { name: Me, request: { url: "{{base}}/me", auth: { type: bearer, bearer: { token: "1|abc" } } } }
+"#;
+    let spec = import_collection(items, &Options::default()).monitors[0].spec().clone();
+    assert_eq!(spec.http.headers["Authorization"], "Bearer 1|abc");
+}
+
+#[test]
 fn secret_variables_are_encoded_for_their_position() {
     let items = r#"
 item:

@@ -23,14 +23,11 @@ pub(crate) fn check(
         Auth::Oauth2(client) => check_oauth2_client(client, &format!("{path}.oauth2"), problems),
         Auth::AwsSigv4(keys) => check_aws_keys(keys, &format!("{path}.aws_sigv4"), problems),
         Auth::Bearer(token) => {
-            // The token must match the `b64token` grammar (RFC 6750, section 2.1).
-            let is_token_byte = |b: u8| b.is_ascii_alphanumeric() || b"-._~+/=".contains(&b);
             problems.require(
-                (1..=MAX_CREDENTIAL_BYTES).contains(&token.len())
-                    && token.bytes().all(is_token_byte),
+                Auth::is_valid_bearer_token(token),
                 &format!("{path}.bearer"),
                 "must be the token without the Bearer prefix: 1 to 4096 letters, digits and \
-                 -._~+/=",
+                 -._~+/=; send any other token in an Authorization header",
             );
         }
     }

@@ -23,6 +23,13 @@ pub enum Auth {
 }
 
 impl Auth {
+    /// Returns `true` if `token` matches the `b64token` grammar (RFC 6750, section 2.1), as
+    /// [`Auth::Bearer`] requires.
+    pub fn is_valid_bearer_token(token: &str) -> bool {
+        (1..=crate::limits::MAX_CREDENTIAL_BYTES).contains(&token.len())
+            && token.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~+/=".contains(&b))
+    }
+
     /// Returns the strings that may contain placeholders for values captured by earlier flow steps.
     pub fn templates(&self) -> impl Iterator<Item = &str> {
         let (first, second) = match self {
