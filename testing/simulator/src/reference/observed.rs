@@ -253,6 +253,12 @@ impl Observations {
     /// of checks that are still running.
     pub(super) fn on_trust_regained(&mut self, ctx: &CheckContext<'_>, agent: AgentIndex) {
         let region = ctx.topology.agents[agent].region;
+        // Trust starts with the transaction that decides it, rather than when that commits.
+        let periods = ctx.control.db.distrust_periods.iter();
+        let trusted_at = periods
+            .filter_map(|((other, _), until)| until.filter(|_| *other == agent))
+            .max()
+            .map(|at| at.as_millis());
         for monitor in 0..self.states.len() {
             let state = &mut self.states[monitor][region];
             let assignment = ctx.control.db.assignments.get(&(monitor, region));
@@ -260,7 +266,7 @@ impl Observations {
                 && (state.is_down || state.failures > 0)
             {
                 let slot = state.slot;
-                let last_result_at = state.last_result_at.max(Some(ctx.control.clock(ctx.now)));
+                let last_result_at = state.last_result_at.max(trusted_at);
                 *state = RegionState {
                     slot,
                     last_result_at,
