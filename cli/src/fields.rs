@@ -1,7 +1,9 @@
 //! Parses `--set FIELD=VALUE` arguments and builds request bodies from them.
 
 use anyhow::{Context, Result};
+use hyperverge_control_core::secrets::{MARKER, redact_target};
 use serde_json::{Value, json};
+use url::Url;
 
 /// Fields whose values are always strings, even if they look like a number, a list or a comment. An
 /// entry ending in a dot matches all nested fields.
@@ -180,6 +182,15 @@ pub(crate) fn redact(mut body: Value) -> Value {
             *value = json!("(redacted)");
         }
     }
+    if let Some(Value::String(target)) = body.get_mut("target") {
+        if let Ok(mut url) = Url::parse(target)
+            && url.password().is_some()
+            && url.set_password(Some(MARKER)).is_ok()
+        {
+            *target = url.into();
+        }
+        *target = redact_target(target);
+    }
     body
 }
 
@@ -241,6 +252,14 @@ mod tests {
             expected
         );
         assert!(apply_assignments(json!({}), &["interval".to_owned()]).is_err());
+    }
+
+    #[test]
+    fn credentials_in_a_target_are_redacted() {
+        let body = json!({ "target": "https://ann:hunter2@shop.example/health?token=s3cr3t" });
+        let text = redact(body).to_string();
+        assert!(text.contains("shop.example/health"), "{text}");
+        assert!(!text.contains("hunter2") && !text.contains("s3cr3t"), "{text}");
     }
 
     #[test]

@@ -39,6 +39,8 @@ impl Options {
     /// Returns the control plane's URL, assuming HTTPS for a bare host name.
     fn base_url(&self) -> Result<String> {
         let text = self.server.as_deref().or(self.url.as_deref()).unwrap_or_default().trim();
+        // Accept a console URL that was copied from the browser.
+        let text = text.rsplit_once("/ui/").map_or(text, |(base, _)| base);
         let scheme = if text.contains(":/") { "" } else { "https://" };
         parse_base_url("--url", &format!("{scheme}{text}"))
     }
@@ -168,6 +170,7 @@ mod tests {
         for (line, expected) in [
             ("login http://a.example/", "http://a.example"),
             ("login --url https://a.example/hv", "https://a.example/hv"),
+            ("login https://a.example/hv/ui/monitors", "https://a.example/hv"),
             ("login --hostname a.example:4000", "https://a.example:4000"),
         ] {
             let command = Options::augment_args(clap::Command::new("login"));

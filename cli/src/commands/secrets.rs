@@ -152,10 +152,18 @@ fn print_secret(secret: &Secret) {
 /// Reads a secret from standard input, prompting for it on a terminal.
 pub(super) fn read_secret(prompt: &str) -> Result<String> {
     let stdin = std::io::stdin();
-    if stdin.is_terminal() {
-        return crate::login::prompt_hidden(prompt);
+    let value = if stdin.is_terminal() {
+        crate::login::prompt_hidden(prompt)?
+    } else {
+        // Read beyond the limit, even in UTF-16, so that the control plane rejects an oversized value.
+        hyperverge_platform::text::read(stdin.take(4 * MAX_VALUE_BYTES as u64))
+            .context("could not read the secret from standard input")?
+    };
+
+    // The value is never shown again, so a copied space would be hard to find later.
+    let line = value.trim_end_matches(['\r', '\n']);
+    if line.trim() != line {
+        print::stderr_line("Warning: the value starts or ends with whitespace, which is kept.");
     }
-    // Read beyond the limit, even in UTF-16, so that the control plane rejects an oversized value.
-    hyperverge_platform::text::read(stdin.take(4 * MAX_VALUE_BYTES as u64))
-        .context("could not read the secret from standard input")
+    Ok(value)
 }

@@ -248,6 +248,8 @@ async fn send_requests(
     Err(validation_error("Validation failed", &detail, problems).into())
 }
 
+pub(super) const UNVALIDATED_DELETION_NOTE: &str = "Dry run: this deletion was not validated, and fails if something still depends on the resource.";
+
 pub(super) async fn delete<R: Resource>(client: &Client, selection: &Selection) -> Result<()> {
     let mut items: Vec<R> = decode_response(&selection.fetch_by_label::<R>(client).await?.into())?;
     R::print_list(&mut items);
@@ -255,6 +257,7 @@ pub(super) async fn delete<R: Resource>(client: &Client, selection: &Selection) 
     let total = count_of(items.len(), R::TYPE_NAME);
     if selection.dry_run {
         print::line(&format!("Dry run: {total} would be deleted."));
+        print::stderr_line(UNVALIDATED_DELETION_NOTE);
         return Ok(());
     }
     selection.confirm(&format!("delete {total}"))?;

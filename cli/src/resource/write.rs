@@ -274,6 +274,9 @@ pub(super) async fn delete<R: Resource>(selection: Selection) -> Result<()> {
             R::delete(&client, &id, &name).await?;
         }
     }
+    if selection.dry_run {
+        print::stderr_line(bulk::UNVALIDATED_DELETION_NOTE);
+    }
     Ok(())
 }
 
