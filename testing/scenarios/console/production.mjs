@@ -32,7 +32,7 @@ await clickButton(ownerPage, "Save");
 await ownerPage.getByRole("button", { name: "Remove" }).waitFor(WAIT_OPTIONS);
 
 await clickButton(ownerPage, "Readiness");
-await ownerPage.getByText("0 of 5 ready").waitFor(WAIT_OPTIONS);
+await ownerPage.getByText("0 of 6 ready").waitFor(WAIT_OPTIONS);
 await auditBothViewports(ownerPage, "readiness");
 for (const [item, heading] of [
   ["HTTPS", /HTTPS/],
