@@ -51,6 +51,7 @@ const makeStats = (region, overrides) => ({
 const makeGap = (...causes) => ({ extra: 720, causes: causes.map((cause) => ({ cause })) });
 
 const UP = { state: "up" };
+const DOWN = { state: "down", reason: "status" };
 const WARNING = { state: "degraded", reason: "assertion" };
 const MISMATCH = { state: "degraded", reason: "body_differs" };
 
@@ -78,19 +79,20 @@ test("a warning in one region is not shown as an outage", () => {
   assert.equal(severity(null), "down");
 });
 
-test("a mismatch is listed beside its incident if a region also has a warning", () => {
+test("a mismatch is listed beside its incident if a region is also down", () => {
   const mismatch = makeDifference("mismatch", "body_differs");
-  assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, WARNING, MISMATCH)), true);
+  assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, DOWN, MISMATCH)), true);
   assert.equal(isMismatchObscured(mismatch, makeBoard(MISMATCH, MISMATCH, null)), false);
 });
 
 test("the grid singles out the region that differs from the majority", () => {
-  const board = makeBoard(MISMATCH, MISMATCH, WARNING);
+  const board = makeBoard(MISMATCH, MISMATCH, MISMATCH);
+  const warning = makeDifference("failing", "assertion", { region: "virginia" });
   const regions = board.regions.map((region) => makeStats(region, { state: "degraded" }));
   const labels = (overrides) =>
     markMismatches(
       { monitor_id: "shop", regions },
-      [makeDifference("mismatch", "body_differs", overrides)],
+      [warning, makeDifference("mismatch", "body_differs", overrides)],
       board,
     ).map((stats) => getCurrentProblem(stats)?.text);
 

@@ -22,7 +22,7 @@ export function differenceSeverity(
 }
 
 /**
- * Whether a region has another problem besides the mismatch, such as a warning. The incident's
+ * Whether a region has another problem besides the mismatch, such as an outage. The incident's
  * summary ignores that region's value, so the summary may not name the region that differs.
  */
 export const isMismatchObscured = (
@@ -42,9 +42,9 @@ export function markMismatches(
   differences: RegionDifference[],
   board: Live | null,
 ): RegionStats[] {
-  const mismatches = differences.filter(({ kind, region }) => kind === "mismatch" && region);
-  const ownMismatches = mismatches.filter(({ monitors }) =>
-    monitors.some(({ id }) => id === monitor_id),
+  const ownMismatches = differences.filter(
+    ({ kind, region, monitors }) =>
+      kind === "mismatch" && region && monitors.some(({ id }) => id === monitor_id),
   );
   const cause = ownMismatches[0]?.cause;
   if (!cause) return regions;
@@ -54,12 +54,14 @@ export function markMismatches(
       return { ...stats, hasMismatch: true };
     }
 
-    const mayBeUnlisted = mismatches.some(
-      ({ region, monitors, monitor_count }) =>
-        region === stats.region && monitor_count > monitors.length,
+    const mayHaveProblem = differences.some(
+      ({ kind, region, monitors, monitor_count }) =>
+        (kind === "mismatch" || kind === "failing") &&
+        region === stats.region &&
+        (monitor_count > monitors.length || monitors.some(({ id }) => id === monitor_id)),
     );
     const isInMajority =
-      !mayBeUnlisted && findRegionStatus(board, monitor_id, stats.region)?.reason === cause;
+      !mayHaveProblem && findRegionStatus(board, monitor_id, stats.region)?.reason === cause;
     return isInMajority && stats.state === "degraded" ? { ...stats, state: "up" } : stats;
   });
 }

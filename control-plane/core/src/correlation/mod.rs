@@ -34,7 +34,7 @@ pub use streak::{
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub use view::{
     AGENT_OFFLINE, DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment,
-    RegionFailureRate, RegionView, last_observation, view,
+    RegionFailureRate, RegionView, last_observation, own_view, view,
 };
 pub use voting::{VoteEligibility, VoteExclusion, can_check_target, vote_exclusions};
 

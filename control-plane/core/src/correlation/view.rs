@@ -140,18 +140,32 @@ impl<'a> From<&'a RegionView> for RegionValue<'a> {
 }
 
 /// Returns the state of `region` at `now`.
+///
+/// A mismatch takes the place of the region's own warning, because every region's value is needed
+/// to identify the ones that differ.
 pub fn view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> RegionView {
-    let view = apply_failure_rate(base_view(region, stale_after, now), region);
-    let Some(mismatch) = region.mismatch.as_ref().filter(|_| view.state == RegionState::Up) else {
-        return view;
+    let view = own_view(region, stale_after, now);
+    let Some(mismatch) = &region.mismatch else { return view };
+    let since = match view.state {
+        RegionState::Up => mismatch.since,
+        RegionState::Degraded if view.reason.as_deref() != Some(FAILURE_RATE) => {
+            view.since.map_or(mismatch.since, |since| since.min(mismatch.since))
+        }
+        _ => return view,
     };
     RegionView {
         state: RegionState::Degraded,
-        since: Some(mismatch.since),
+        since: Some(since),
         reason: Some(mismatch.reason.clone()),
         message: Some(mismatch.message.clone()),
+        failure: None,
         ..view
     }
+}
+
+/// Returns the state of `region` at `now`, regardless of whether it agrees with other regions.
+pub fn own_view(region: &MonitorRegion, stale_after: TimeDelta, now: Timestamp) -> RegionView {
+    apply_failure_rate(base_view(region, stale_after, now), region)
 }
 
 fn apply_failure_rate(view: RegionView, region: &MonitorRegion) -> RegionView {
@@ -350,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn differing_response_degrades_region_only_if_up() {
+    fn mismatch_degrades_responding_region() {
         let mismatch = RegionMismatch {
             since: ts(7),
             reason: "body_differs".into(),
@@ -367,6 +381,15 @@ mod tests {
             (RegionState::Degraded, Some(ts(7)))
         );
         assert_eq!(view(&region, ms(600), NOW).state, RegionState::Unknown, "it fell silent");
+
+        region.row = test_region(Some((0, "assertion", NOW))).row;
+        for (state, reason) in
+            [(RegionState::Degraded, "body_differs"), (RegionState::Down, "assertion")]
+        {
+            row_mut(&mut region).state = state;
+            assert_eq!(view(&region, ms(5_000), NOW).reason.as_deref(), Some(reason));
+            assert_eq!(own_view(&region, ms(5_000), NOW).reason.as_deref(), Some("assertion"));
+        }
     }
 
     #[test]

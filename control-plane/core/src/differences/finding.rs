@@ -3,7 +3,6 @@
 use super::mismatch::find_mismatches;
 use super::outlier::find_outliers;
 use super::{ComparedMonitor, ComparedRegion, DifferenceKind};
-use crate::agreement;
 use crate::correlation::{CrossCheck, FAILURE_RATE, OngoingFailure, RegionState};
 use crate::latency::Phase;
 use crate::notification::{reason_label, sanitise_line, summarise_failure};
@@ -193,8 +192,7 @@ fn find_regional_failure<'a>(
     monitor: &'a ComparedMonitor,
     region: &'a ComparedRegion,
 ) -> Option<Finding<'a>> {
-    let is_mismatch = |reason: &str| agreement::describe_reason(reason).is_some();
-    let reason = region.reason.as_deref().filter(|reason| !is_mismatch(reason))?;
+    let reason = region.reason.as_deref()?;
     let failure = monitor.failure_in(region)?;
     let cross_check = |other: &ComparedRegion| failure.cross_check(other.latest_outcome);
     let better_regions = monitor.regions.iter().filter(|other| other.state < region.state);

@@ -42,6 +42,7 @@ pub struct ComparedMonitor {
 pub struct ComparedRegion {
     pub id: RegionId,
     pub name: String,
+    /// The state of the region's own checks, which `mismatch` doesn't affect.
     pub state: RegionState,
     pub since: Timestamp,
     pub reason: Option<String>,

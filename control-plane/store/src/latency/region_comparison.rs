@@ -2,7 +2,7 @@
 
 use super::{baselines, slowdowns};
 use crate::{Row, StoreError, Tx, params, results, states};
-use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, view};
+use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, own_view};
 use hyperverge_control_core::differences::{
     BaselineDelay, Breakdown, CheckTimings, ComparedMonitor, ComparedRegion, MIN_OUTLIER_DELAY,
     attributable_requests,
@@ -100,7 +100,7 @@ pub async fn load_monitors(
         let spec = &monitor.spec;
         let to_compared_region = |monitor_region: &MonitorRegion| {
             let key = (id, monitor_region.region_id?);
-            let status = view(monitor_region, Thresholds::from_spec(spec).stale_after, now);
+            let status = own_view(monitor_region, Thresholds::from_spec(spec).stale_after, now);
             let baseline = baselines.get(&key).copied().unwrap_or_default();
             let check = latest_results.remove(&key);
             let slowdown = open_slowdowns.remove(&key);
