@@ -155,7 +155,9 @@ async fn read_log_tail(mut body: Body) -> String {
         }
     }
 
-    let text = String::from_utf8_lossy(&tail);
+    // Windows PowerShell writes logs as UTF-16.
+    let text = hyperverge_platform::text::decode(&tail)
+        .unwrap_or_else(|_| String::from_utf8_lossy(&tail).into_owned());
     // Drop any partial character left by truncation, and replace NUL bytes, which the database
     // rejects.
     text.trim_start_matches(char::REPLACEMENT_CHARACTER).replace('\0', " ")

@@ -22,19 +22,24 @@ pub enum CaFileError {
 /// An error that occurred while parsing PEM-encoded CA certificates.
 #[derive(Debug, thiserror::Error)]
 pub enum PemError {
-    #[error("must contain 1 to {MAX_CERTIFICATES} certificates in PEM format")]
+    #[error(
+        "must contain 1 to {MAX_CERTIFICATES} certificates in PEM format, each starting with BEGIN CERTIFICATE"
+    )]
     InvalidCount,
     #[error("certificate {number} is not a valid CA certificate")]
     InvalidCa { number: usize, source: rustls::Error },
 }
 
-/// Reduces PEM to ASCII, because the parser skips a block that follows a byte order mark.
+/// Makes each block begin at the start of a line, because the parser skips any other block.
 ///
 /// Each part of a concatenated file can have its own encoding, so the file isn't decoded. Dropping
 /// NULs converts UTF-16, and any byte order mark becomes blank lines.
 pub fn normalise_pem(pem: &[u8]) -> Vec<u8> {
     let bytes = pem.iter().filter(|byte| **byte != 0);
-    bytes.map(|byte| if byte.is_ascii() { *byte } else { b'\n' }).collect()
+    let text: String =
+        bytes.map(|byte| if byte.is_ascii() { char::from(*byte) } else { '\n' }).collect();
+    let text = text.replace("-----BEGIN", "\n-----BEGIN");
+    text.lines().flat_map(|line| line.trim().bytes().chain([b'\n'])).collect()
 }
 
 /// Parses all certificates in `pem`. Returns `None` if any is malformed, or if there are none or

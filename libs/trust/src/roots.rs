@@ -144,6 +144,13 @@ mod tests {
     }
 
     #[test]
+    fn indented_and_joined_cas_are_read() {
+        let file = || generate_ca_pem().trim_end().replace('\n', "\n  ");
+        let bundle = format!("  {}{}", file(), file());
+        assert_eq!(Roots::default().with_pem(bundle.as_bytes()).unwrap().custom_roots().len(), 2);
+    }
+
+    #[test]
     fn duplicate_ca_is_added_once() {
         let first = generate_ca_pem();
         let second = generate_ca_pem();

@@ -1,5 +1,5 @@
 //! Splits a command into words using bash's quoting rules, without expanding variables or running
-//! commands.
+//! commands. Also accepts PowerShell's line continuations, and a word processor's curly quotes.
 
 use super::shell::{SplitCommand, TRAILING_INPUT_WARNING};
 use super::{CurlError, record_omission};
@@ -24,7 +24,11 @@ pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
             '\'' => lexer.read_single_quoted()?,
             '"' => lexer.read_double_quoted()?,
             '$' if lexer.consume_prefix("'") => lexer.read_ansi_c_quoted()?,
+            '‘' => lexer.read_curly_quoted('’')?,
+            '“' => lexer.read_curly_quoted('”')?,
             '\\' => lexer.read_escape(),
+            '`' if lexer.word.is_none()
+                && lexer.chars.as_str().starts_with(char::is_whitespace) => {}
             '#' if lexer.word.is_none() => drop(lexer.chars.find(|c| *c == '\n')),
             ';' | '&' | '|' | '<' | '>' => break,
             // A newline only ends the command if another `curl` follows, because trailing
@@ -93,6 +97,21 @@ impl Lexer<'_> {
         self.word.get_or_insert_default().extend(text.as_bytes());
         self.chars = rest.chars();
         Ok(())
+    }
+
+    /// Reads up to the `closing` quote, which doubles as an apostrophe inside a word.
+    fn read_curly_quoted(&mut self, closing: char) -> Result<(), CurlError> {
+        self.word.get_or_insert_default();
+        loop {
+            match self.chars.next().ok_or(CurlError::Quote)? {
+                c if c == closing && !self.chars.as_str().starts_with(char::is_alphanumeric) => {
+                    return Ok(());
+                }
+                '‘' | '’' => self.push('\''),
+                '“' | '”' => self.push('"'),
+                c => self.push(c),
+            }
+        }
     }
 
     fn read_double_quoted(&mut self) -> Result<(), CurlError> {
@@ -174,6 +193,7 @@ mod tests {
             (r#"'it'\''s' "\$1 \" \\ \n""#, &["it's", r#"$1 " \ \n"#]),
             ("a \\\n  b \\\r\n c\\\nd \\  e # note\n f", &["a", "b", "cd", "e", "f"]),
             (r"$'a\r\n\'\\\041\u0021\x21\q'", &["a\r\n'\\!!!\\q"]),
+            ("‘{“a”:“it’s”}’ “b c” '‘d’' `\r\n e", &[r#"{"a":"it's"}"#, "b c", "‘d’", "e"]),
             (r"$'\xc3\xa4 \ud83e\uddc0 \U0001F9C0'", &["ä 🧀 🧀"]),
         ] {
             let parsed = split(command).expect(command);

@@ -36,7 +36,7 @@ fn has_cmd_quoting(command: &str) -> Option<bool> {
         match (c, is_quoted) {
             ('"', _) => is_quoted = !is_quoted,
             ('\\', true) => drop(chars.next()),
-            ('\'' | '\\', false) => return Some(false),
+            ('\'' | '\\' | '`' | '‘' | '“', false) => return Some(false),
             ('^', false) if chars.as_str().starts_with(['"', '\r', '\n']) => return Some(true),
             _ => {}
         }

@@ -59,6 +59,12 @@ fn curl_commands_from_all_browsers_convert_identically() {
 }
 
 #[test]
+fn powershell_continuations_keep_later_options() {
+    let command = "curl.exe \"https://a.example/\" `\r\n  -H \"X-A: 1\" `\r\n  -H “X-B: 2”";
+    assert_converts(command, json!({ "/http/headers": { "X-A": "1", "X-B": "2" } }), &[]);
+}
+
+#[test]
 fn unsupported_headers_are_reported() {
     let command = "curl a.example -H 'If-None-Match: \"x\"' -H 'Host: a.example' -H 'TE: trailers' \
         -H ':path: /' -H 'X-A: 1' -H 'x-a: 2' -H 'X-Empty;' -A mine -e there -H 'Referer:'";

@@ -76,7 +76,21 @@ fn byte_order_marks_are_removed_from_pem() {
 }
 
 #[test]
+fn indented_and_joined_pem_is_repaired() {
+    let bundle = format!("  {}{CERTIFICATE}", CERTIFICATE.trim().replace('\n', "\n\t "));
+    let spec =
+        json!({ "name": "a", "kind": "tls", "target": "example.com:443", "tls": { "ca": bundle } });
+    let tls = MonitorSpec::from_json(spec.to_string().as_bytes()).expect("valid").tls;
+    assert_eq!(tls.ca, Some(CERTIFICATE.repeat(2)));
+}
+
+#[test]
 fn certificates_and_keys_must_be_valid_pem() {
+    assert_rejected(
+        "tls",
+        json!({ "tls": { "ca": CERTIFICATE.replace("CERTIFICATE", "TRUSTED CERTIFICATE") } }),
+        "tls.ca is in OpenSSL's TRUSTED CERTIFICATE format; convert it with `openssl x509 -in FILE`",
+    );
     assert_accepted("tls", json!({ "tls": { "ca": CERTIFICATE.repeat(64) } }));
     for label in ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"] {
         let key = KEY.replace("PRIVATE KEY", label);

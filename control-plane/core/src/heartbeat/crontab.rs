@@ -27,6 +27,7 @@ const ALIASES: [(&str, &str); 7] = [
 ];
 /// The minimum and maximum value of each field.
 const FIELD_RANGES: [(u32, u32); 5] = [(0, 59), (0, 23), (1, 31), (1, 12), (0, 7)];
+const FIELD_NAMES: [&str; 5] = ["minute", "hour", "day of month", "month", "day of week"];
 const SECOND: SignedDuration = SignedDuration::from_secs(1);
 
 /// Full day and month names, of which Debian's cron only reads the first three letters.
@@ -71,6 +72,18 @@ impl Crontab {
             is_fixed_time: !minute.starts_with('*') && !hour.starts_with('*'),
             zone,
         })
+    }
+
+    /// Describes the first invalid field of a five-field expression.
+    pub(super) fn describe_invalid_field(expression: &str) -> Option<String> {
+        let fields: [&str; 5] = Vec::from_iter(expression.split_whitespace()).try_into().ok()?;
+        let index = (0..fields.len()).find(|&index| {
+            let mut isolated = ["*"; 5];
+            isolated[index] = fields[index];
+            Self::parse(&isolated.join(" "), TimeZone::UTC).is_none()
+        })?;
+        let (min, max) = FIELD_RANGES[index];
+        Some(format!("the {} must be {min} to {max}, not {}", FIELD_NAMES[index], fields[index]))
     }
 
     /// Returns the first run after the given time, or `None` if the expression never matches (such
@@ -128,6 +141,13 @@ fn normalise_oversized_steps((field, (first, last)): (&&str, (u32, u32))) -> Str
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn invalid_field_is_named() {
+        let description = Crontab::describe_invalid_field("0 24 * * mon");
+        assert_eq!(description.as_deref(), Some("the hour must be 0 to 23, not 24"));
+        assert_eq!(Crontab::describe_invalid_field("0 3 * *"), None);
+    }
     use crate::time::units::ts;
 
     #[test]

@@ -120,9 +120,12 @@ fn parse_crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldPro
     })?;
     let cron = Crontab::parse(expression, zone)
         .filter(|cron| cron.next_after(Timestamp::UNIX_EPOCH).is_some());
-    let message =
-        "must be a five-field cron expression such as 0 3 * * *, or a shortcut such as @daily";
-    cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", message))
+    cron.map(Some).ok_or_else(|| {
+        let format =
+            "must be a five-field cron expression such as 0 3 * * *, or a shortcut such as @daily";
+        let cause = Crontab::describe_invalid_field(expression).map(|cause| format!(" ({cause})"));
+        FieldProblem::new("heartbeat.cron", format!("{format}{}", cause.unwrap_or_default()))
+    })
 }
 
 #[cfg(test)]

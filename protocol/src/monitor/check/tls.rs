@@ -44,10 +44,15 @@ fn check_certificates(tls: &TlsOptions, problems: &mut Problems) {
         }
         let count = pem::block_labels(pem)
             .map(|labels| labels.iter().filter(|label| **label == "CERTIFICATE").count());
+        let message = if count == Some(0) && pem.contains("BEGIN TRUSTED CERTIFICATE") {
+            "is in OpenSSL's TRUSTED CERTIFICATE format; convert it with `openssl x509 -in FILE`"
+        } else {
+            "must contain 1 to 64 certificates in PEM format"
+        };
         problems.require(
             count.is_some_and(|count| (1..=limits::MAX_PEM_CERTIFICATES).contains(&count)),
             field,
-            "must contain 1 to 64 certificates in PEM format",
+            message,
         );
     }
 

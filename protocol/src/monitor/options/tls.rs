@@ -93,9 +93,14 @@ fn is_true(value: &bool) -> bool {
     *value
 }
 
-/// Removes the byte order marks of concatenated files, because released agents can't parse them.
+/// Repairs PEM that was indented or concatenated, because released agents can't parse it.
 fn deserialize_pem<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    let pem = Option::<String>::deserialize(deserializer)?;
-    // The previous file may lack its final line ending.
-    Ok(pem.map(|pem| pem.replace("-\u{feff}", "-\n").replace('\u{feff}', "")))
+    let repair = |pem: String| {
+        // The previous file may lack its final line ending.
+        let pem = pem.replace('\u{feff}', "").replace("----------BEGIN", "-----\n-----BEGIN");
+        pem.split_inclusive('\n')
+            .map(|line| line.trim_start_matches([' ', '\t', '\u{a0}']))
+            .collect()
+    };
+    Ok(Option::<String>::deserialize(deserializer)?.map(repair))
 }
