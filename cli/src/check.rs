@@ -1,6 +1,6 @@
 //! The `hyperverge check` command, which checks a target once from every region.
 
-use crate::client::{Client, RetryPolicy};
+use crate::client::Client;
 use crate::monitors::flags::CHECK_FLAGS;
 use crate::monitors::target;
 use crate::resource::{FieldArgs, Verb};
@@ -77,7 +77,7 @@ pub(crate) async fn request_and_print(
 ) -> Result<ExitCode> {
     let mut printer = ResultPrinter::default();
     let response = client
-        .post_streaming(path, body, RetryPolicy::DEFAULT, |partial| {
+        .post_streaming(path, body, |partial| {
             // Ignore parse errors here. The final line is parsed again below, where errors are
             // reported.
             if output.is_table()

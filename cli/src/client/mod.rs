@@ -29,7 +29,7 @@ use tokio::sync::Mutex;
 
 pub use hyperverge_api_types::{Agent, Incident, MonitorRegions, Page, RegionState};
 pub(crate) use pages::Paginator;
-pub(crate) use retry::RetryPolicy;
+use retry::RetryPolicy;
 pub use tokens::{TokenFile, Tokens};
 pub(crate) use transport::Transport;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// Limits how long a request waits when it is rate limited.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct RetryPolicy {
+pub(super) struct RetryPolicy {
     /// Maximum delay before one retry. The request fails immediately if `Retry-After` is longer.
     max_delay: Duration,
     /// Maximum total delay across all retries.
@@ -17,11 +17,11 @@ pub(crate) struct RetryPolicy {
 impl RetryPolicy {
     /// Retries only the short delays of the general API rate limit. Longer delays come from other
     /// limits, such as the limit on failed sign-ins.
-    pub(crate) const DEFAULT: Self =
+    pub(super) const DEFAULT: Self =
         Self { max_delay: Duration::from_secs(10), max_total_delay: Duration::from_secs(60) };
-    /// Retries long enough to outlast the per-minute limit on `hyperverge test`, because giving up
+    /// Retries long enough to outlast the per-minute limit on one-off checks, because giving up
     /// would make a deployment pipeline roll back a good release.
-    pub(crate) const DEPLOYMENT_GATE: Self =
+    pub(super) const CHECKS: Self =
         Self { max_delay: Duration::from_secs(60), max_total_delay: Duration::from_secs(300) };
 }
 
@@ -40,6 +40,9 @@ pub(super) async fn send(
             return Ok(response);
         };
         drop(response);
+        if delay > RetryPolicy::DEFAULT.max_delay {
+            crate::print::stderr_line(&format!("Rate limited. Retrying in {}s.", delay.as_secs()));
+        }
         tokio::time::sleep(delay).await;
         total_delay += delay;
     }

@@ -16,15 +16,14 @@ impl Client {
         &self,
         path: &str,
         body: &Value,
-        retry_policy: RetryPolicy,
         mut on_line: impl FnMut(&Value),
     ) -> Result<Value, ClientError> {
         let path = format!("/api/v1/{path}");
         let token = self.access_token(None).await?;
-        let mut response = self.start_stream(&path, body, &token, retry_policy).await?;
+        let mut response = self.start_stream(&path, body, &token).await?;
         if response.status() == StatusCode::UNAUTHORIZED {
             let token = self.access_token(Some(&token)).await?;
-            response = self.start_stream(&path, body, &token, retry_policy).await?;
+            response = self.start_stream(&path, body, &token).await?;
         }
 
         let status = response.status();
@@ -58,11 +57,12 @@ impl Client {
         path: &str,
         body: &Value,
         token: &str,
-        retry_policy: RetryPolicy,
     ) -> Result<Response, ClientError> {
         let http = self.transport.client().await;
         let request = http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
         let request = request.header(ACCEPT, "application/x-ndjson").timeout(STREAMING_TIMEOUT);
-        retry::send(request, retry_policy).await.map_err(|source| self.unreachable_error(source))
+        retry::send(request, RetryPolicy::CHECKS)
+            .await
+            .map_err(|source| self.unreachable_error(source))
     }
 }

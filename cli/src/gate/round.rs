@@ -1,6 +1,6 @@
 //! Sends one test request and verifies that the streamed response is complete.
 
-use crate::client::{Client, ClientError, RetryPolicy};
+use crate::client::{Client, ClientError};
 use crate::session::{decode_response, not_found};
 use anyhow::Result;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
@@ -24,10 +24,7 @@ pub(super) async fn send(
         Err(error) => parse_error = Some(error),
     };
 
-    match client
-        .post_streaming("tests", &json!(request), RetryPolicy::DEPLOYMENT_GATE, on_line)
-        .await
-    {
+    match client.post_streaming("tests", &json!(request), on_line).await {
         Err(error) if error.is_unknown_path() => {
             Err(not_found("this control plane is too old for `hyperverge test`; upgrade it"))
         }

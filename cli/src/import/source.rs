@@ -110,6 +110,9 @@ async fn download(http: &reqwest::Client, mut url: Url) -> Result<(Vec<u8>, Url)
             None if matches!(status.as_u16(), 404 | 410) => {
                 bail!(MissingFileError(format!("the server returned HTTP {status}")))
             }
+            None if matches!(status.as_u16(), 401 | 407) => bail!(
+                "the server or a proxy returned HTTP {status}; check the credentials in the URL and in HTTP_PROXY"
+            ),
             None if !status.is_success() => bail!("the server returned HTTP {status}"),
             None => {
                 let mut content = Vec::new();

@@ -3,6 +3,8 @@
 use crate::USER_AGENT;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use http::header::{PROXY_AUTHENTICATE, WWW_AUTHENTICATE};
+use http::{HeaderMap, StatusCode};
 use hyperverge_protocol::egress::Proxy;
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -14,6 +16,16 @@ const MAX_HEADER_BYTES: usize = 64 * 1024;
 pub fn authorization(proxy: &Proxy) -> Option<String> {
     let (user, password) = proxy.credentials.as_ref()?;
     Some(format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))))
+}
+
+/// Returns `true` if a proxy rejected a forwarded request's credentials. A 401 response without
+/// `Proxy-Authenticate` may be the target's, but Tinyproxy only identifies itself in the realm.
+pub fn is_auth_challenge(status: StatusCode, headers: &HeaderMap) -> bool {
+    let is_tinyproxy =
+        headers.get(WWW_AUTHENTICATE).is_some_and(|value| value == r#"Basic realm="Tinyproxy""#);
+    status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
+        || (status == StatusCode::UNAUTHORIZED
+            && (is_tinyproxy || headers.contains_key(PROXY_AUTHENTICATE)))
 }
 
 /// Requests a tunnel to `target` (`host:port`) and returns the response status.

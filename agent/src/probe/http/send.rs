@@ -9,7 +9,7 @@ use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
 use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
-use ::http::header::{PROXY_AUTHENTICATE, WWW_AUTHENTICATE};
+use ::http::header::WWW_AUTHENTICATE;
 use ::http::response::Parts;
 use hyperverge_agent_core::secrets::{sanitise_headers, secrets_in_headers};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
@@ -76,7 +76,7 @@ impl HttpProbe {
             let head = result?;
             record_status_line(&head, observation);
 
-            if is_proxy_challenge(&head)
+            if hyperverge_tunnel::proxy::is_auth_challenge(head.status, &head.headers)
                 && let Some(proxy) = proxy.filter(|proxy| proxy.forwards_requests(&hop.target))
             {
                 return Err(proxy.auth_failure(head.status.as_u16()));
@@ -191,16 +191,4 @@ fn auth_challenges(head: &Parts) -> Option<String> {
     let values =
         head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|value| value.to_str().ok());
     (head.status == StatusCode::UNAUTHORIZED).then(|| values.collect::<Vec<_>>().join(", "))
-}
-
-/// Returns `true` if a proxy rejected a forwarded request's credentials. A 401 response without
-/// `Proxy-Authenticate` may be the target's, but Tinyproxy only identifies itself in the realm.
-fn is_proxy_challenge(head: &Parts) -> bool {
-    let is_tinyproxy = head
-        .headers
-        .get(WWW_AUTHENTICATE)
-        .is_some_and(|value| value == r#"Basic realm="Tinyproxy""#);
-    head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
-        || (head.status == StatusCode::UNAUTHORIZED
-            && (is_tinyproxy || head.headers.contains_key(PROXY_AUTHENTICATE)))
 }

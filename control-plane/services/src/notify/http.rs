@@ -302,6 +302,8 @@ async fn read_response(
     let mut description = format!("HTTP {status}");
     if status.is_redirection() {
         description.push_str("; redirects are not followed");
+    } else if hyperverge_tunnel::proxy::is_auth_challenge(status, response.headers()) {
+        description.push_str(" from the proxy; check the username and password in [egress] proxy");
     }
 
     let (body, is_complete) = if status.is_success() && !config.needs_response_body() {
