@@ -72,6 +72,10 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
         &settings.backup.passphrase,
         true,
     )?;
+    if passphrase.as_bytes().trim_ascii() != passphrase.as_bytes() {
+        let warning = "warning: the passphrase starts or ends with whitespace, which is kept";
+        writeln!(std::io::stderr(), "{warning}")?;
+    }
     let created_backup = if args.writes_to_stdout() {
         super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
     } else {

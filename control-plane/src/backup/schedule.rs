@@ -75,7 +75,7 @@ impl<'a> BackupTask<'a> {
 
     /// Takes a backup if one is due, and returns the time until the next.
     async fn run_once(&mut self) -> Result<Duration, StoreError> {
-        let status = self.refresh_status().await?;
+        let mut status = self.refresh_status().await?;
         if !self.settings.backup.is_scheduled() {
             // Close the alert only once, because another replica may be the one that takes backups.
             if !self.has_closed_alert {
@@ -95,6 +95,13 @@ impl<'a> BackupTask<'a> {
 
         if status.is_outdated() {
             self.latest = None;
+        }
+        if self.latest.is_none() {
+            let mut tx = self.shared.store.begin().await?;
+            let passphrase = self.settings.backup.passphrase.expose();
+            backups::record_passphrase(&mut tx, &self.shared.keys, passphrase).await?;
+            status = backups::status(&mut tx).await?;
+            tx.commit().await?;
         }
         if self.due_in().is_zero() {
             let known_file = self.find_latest_file().await?;

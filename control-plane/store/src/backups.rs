@@ -3,6 +3,7 @@
 use crate::leases::{self, Event};
 use crate::limits::{BACKUP_LOOKUP_TIMEOUT, MAX_BACKUP_LOOKUPS};
 use crate::{StoreError, Tx};
+use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ pub const SCHEDULED_FILE: &str = "scheduled_backup_file";
 pub const FILE_LEASE: &str = "backup_file_seen";
 const FAILED: &str = "backup_failed";
 const KEY_ROTATED: &str = "key_rotated";
+const PASSPHRASE: &str = "backup_passphrase";
 
 /// The latest outcomes of backups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +31,7 @@ pub struct BackupStatus {
     pub scheduled_at: Option<Timestamp>,
     /// When a scheduled backup last failed.
     pub failed_at: Option<Timestamp>,
-    /// When one of the installation's keys was last replaced or retired.
+    /// When the passphrase or one of the installation's keys was last replaced or retired.
     pub key_rotated_at: Option<Timestamp>,
 }
 
@@ -110,4 +112,19 @@ pub async fn record_failure(tx: &mut Tx) -> Result<(), StoreError> {
 
 pub(crate) async fn record_key_rotation(tx: &mut Tx) -> Result<(), StoreError> {
     leases::write_timestamp(tx, KEY_ROTATED).await
+}
+
+/// Records a keyed hash of the passphrase for scheduled backups. A change counts as a key rotation,
+/// because the operator may no longer have the passphrase of earlier backups.
+pub async fn record_passphrase(
+    tx: &mut Tx,
+    keys: &Keys,
+    passphrase: &str,
+) -> Result<(), StoreError> {
+    let hash = hex::encode(keys.keyed_hash(PASSPHRASE.as_bytes(), passphrase.as_bytes()));
+    let previous = leases::read_event::<String>(tx, PASSPHRASE).await?;
+    if previous.is_some_and(|previous| previous.details != hash) {
+        record_key_rotation(tx).await?;
+    }
+    leases::write_event(tx, PASSPHRASE, &hash).await
 }

@@ -149,6 +149,17 @@ class Backups(FleetCase):
             "resolved without a new backup",
         )
 
+    def test_new_passphrase_triggers_a_backup(self) -> None:
+        self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
+        wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)
+        old_backup = self.list_backups()[-1].read_bytes()
+
+        self.control_plane.configure({"backup.passphrase": "another long passphrase"})
+        self.reload_config()
+        wait_for("a new backup", lambda: self.list_backups()[-1].read_bytes() != old_backup)
+        self.control_plane.shut_down()
+        self.control_plane.run("restore", "--replace", self.list_backups()[-1])
+
     def test_key_rotation_triggers_a_backup(self) -> None:
         self.start_control_plane({**PASSPHRASE_SETTING, "backup.dir": str(self.disk)})
         wait_for("a backup", lambda: self.api.metric(LAST_SUCCESS_METRIC) > 0)

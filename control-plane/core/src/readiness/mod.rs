@@ -99,7 +99,7 @@ pub struct BackupState {
     pub max_age: TimeDelta,
     pub is_scheduled: bool,
     pub is_failing: bool,
-    /// Whether a key has been replaced since the latest backup.
+    /// Whether the passphrase or a key has been replaced since the latest backup.
     pub is_outdated: bool,
     /// Whether backups leave out the database, as they do with PostgreSQL.
     pub is_keys_only: bool,
@@ -124,7 +124,7 @@ pub fn assess_backup(backup: BackupState) -> Assessment {
     };
     if backup.is_outdated {
         return Assessment::not_ready(
-            "A key has been rotated or retired since the last backup.",
+            "The passphrase or a key has been rotated or retired since the last backup.",
             "Make a new backup. If backups are scheduled, one starts within a minute.",
         );
     }
