@@ -132,6 +132,10 @@ impl ApiFixture {
             let at = json_timestamp(at);
             self.get(&format!("monitors/{monitor}/explain?at={}", at.as_str().unwrap())).await
         };
+        let incident = self.env.incident_for("two").await;
+        let before_opening = explain_at(second_monitor, incident.started_at).await;
+        assert!(before_opening["unknown"].to_string().contains(&incident.id.to_string()));
+
         let during_outage =
             explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await;
         assert_eq!(during_outage["group"]["lead"]["name"], "one");

@@ -95,6 +95,22 @@ pub async fn incident_at(
     tx.fetch_optional_as(SQL, values, |row| row.get("id")).await
 }
 
+/// Returns an incident that covers `at`, but was only opened afterwards.
+pub async fn late_incident_at(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_id: MonitorId,
+    at: Timestamp,
+) -> Result<Option<IncidentId>, StoreError> {
+    const SQL: &str = "SELECT id FROM incidents
+        WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
+            AND track <> 'certificate' AND opened_at > $3 AND started_at <= $3
+            AND COALESCE(recovered_at, resolved_at, opened_at) > $3
+        ORDER BY opened_at LIMIT 1";
+    let values = params![organisation_id, monitor_id.to_string(), at];
+    tx.fetch_optional_as(SQL, values, |row| row.get("id")).await
+}
+
 async fn load_outage(
     tx: &mut Tx,
     organisation_id: OrganisationId,

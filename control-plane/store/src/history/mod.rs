@@ -27,7 +27,8 @@ pub use arrivals::{
 pub use checks::{Check, load_checks};
 pub(crate) use context::{group_by_monitor, load_context, spans_to_json};
 pub use incidents::{
-    StoredNotificationRequest, incident_at, load_notification_requests, load_outages,
+    StoredNotificationRequest, incident_at, late_incident_at, load_notification_requests,
+    load_outages,
 };
 pub use load::{LoadOptions, load_as_of, load_span, lookback_period};
 pub use membership::{

@@ -99,13 +99,17 @@ pub(super) async fn explain(
     let suppression = load_suppression(&mut tx, organisation_id, &replay, evaluation, at).await?;
     let correction = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
     let downtimes = presence::downtime_periods(&mut tx, Role::Api, at, now).await?;
+    let late_incident = history::late_incident_at(&mut tx, organisation_id, monitor_id, at).await?;
     drop(tx);
 
     let retention_notice = super::notifications::retention_summary(&api, at, now);
-    let caveats = describe_missing_data(
+    let mut caveats = describe_missing_data(
         &load_stats,
         (results_unavailable && !is_heartbeat).then_some(retention_days),
         downtimes.into_iter().find(|downtime| downtime.contains(&at)),
+    );
+    caveats.extend(
+        late_incident.map(|id| format!("Incident {id} covers this time, but was opened later.")),
     );
     let rebuilt_from = match replayed_evaluation {
         Some(_) if stored_evaluation.is_none() => {
