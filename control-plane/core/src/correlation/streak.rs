@@ -99,6 +99,15 @@ impl StateRow {
         self.streak_broken_at = self.latest_check_at;
     }
 
+    /// Returns when the target started failing, as far as `failures` shows. Inconclusive checks have
+    /// their own streak, which says nothing about the target.
+    pub fn failing_since(&self) -> Option<Timestamp> {
+        match self.failure_state()? {
+            RegionState::Down => self.streak_started_at,
+            _ => self.since,
+        }
+    }
+
     /// Returns the state that the region enters if its current failures continue, or `None` if
     /// there are no failures.
     fn failure_state(&self) -> Option<RegionState> {

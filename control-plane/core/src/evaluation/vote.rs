@@ -182,7 +182,7 @@ fn failing_rows<'a>(
 /// Returns since when a quorum of regions has failed every check.
 fn quorum_failing_since(regions: &[MonitorRegion], evaluation: &Evaluation) -> Option<Timestamp> {
     let mut streak_starts: Vec<Timestamp> =
-        failing_rows(regions, evaluation).filter_map(|row| row.streak_started_at).collect();
+        failing_rows(regions, evaluation).filter_map(StateRow::failing_since).collect();
     streak_starts.sort_unstable();
     streak_starts.get(evaluation.quorum.saturating_sub(1) as usize).copied()
 }
@@ -216,7 +216,7 @@ fn without_unproven_failures(
     let mut regions = regions.to_vec();
     let rows = regions.iter_mut().filter_map(|region| region.row.as_mut());
     for row in rows.filter(|row| row.state == RegionState::Down && row.failures > 0) {
-        if row.streak_started_at >= Some(since) {
+        if row.failing_since() >= Some(since) {
             (row.state, row.since) = (RegionState::Up, None);
         }
     }
