@@ -126,7 +126,7 @@ impl RecentChecks {
         let (started_at, previous_failures) =
             window.run.filter(|_| is_fresh).map_or((at, 0), |run| (run.started_at, run.failures));
 
-        let default_threshold = if window.consecutive_successes() >= MIN_HEALTHY_CHECKS {
+        let default_threshold = if window.healthy_checks() >= MIN_HEALTHY_CHECKS {
             MIN_OUTAGE_FAILURES
         } else {
             MAX_RUN_LENGTH
@@ -155,7 +155,7 @@ impl RecentChecks {
     /// repeatedly, it is treated as flapping.
     fn all_regions_failing(&self, rule: &FailureRateRule) -> bool {
         let started_failing = |window: &&Window| {
-            window.consecutive_successes() >= MIN_GLOBAL_OUTAGE_CHECKS
+            window.healthy_checks() >= MIN_GLOBAL_OUTAGE_CHECKS
                 && window.run.is_some_and(|run| run.failures >= MIN_GLOBAL_OUTAGE_CHECKS)
         };
         self.regions.values().filter(started_failing).count() >= rule.voters.len().max(2)
@@ -171,6 +171,9 @@ impl RecentChecks {
         let window = self.regions.entry(region_id).or_default();
         window.add_successes(1);
         window.checked_at = at;
+        if run.is_some_and(|run| run.is_quorum_outage) {
+            window.checks_since_outage = Some(0);
+        }
         self.consecutive_successes = self.consecutive_successes.saturating_add(1);
 
         match self.rate {

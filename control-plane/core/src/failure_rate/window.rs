@@ -19,6 +19,10 @@ pub(super) struct Window {
     pub(super) run: Option<FailureRun>,
     /// Start time of the latest recorded check.
     pub(super) checked_at: Timestamp,
+    /// Number of checks since the success that ended the last outage, which `failure_bits` leaves
+    /// out. That success isn't counted, because the next inferred success may stand for it too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) checks_since_outage: Option<u32>,
 }
 
 /// A run of consecutive failures.
@@ -49,6 +53,8 @@ impl Window {
     pub(super) fn add_successes(&mut self, count: u32) {
         self.failure_bits = self.failure_bits.checked_shl(count).unwrap_or(0);
         self.sample_size = self.sample_size.saturating_add(count).min(WINDOW_SIZE);
+        let checks = self.checks_since_outage.map(|checks| checks.saturating_add(count));
+        self.checks_since_outage = checks.filter(|checks| *checks < WINDOW_SIZE);
     }
 
     /// Clears the recorded checks, but keeps any ongoing failure run.
@@ -91,6 +97,11 @@ impl Window {
 
     pub(super) fn consecutive_successes(self) -> u32 {
         self.failure_bits.trailing_zeros()
+    }
+
+    /// Like [`Self::consecutive_successes`], but an outage also interrupts the count.
+    pub(super) fn healthy_checks(self) -> u32 {
+        self.consecutive_successes().min(self.checks_since_outage.unwrap_or(u32::MAX))
     }
 }
 

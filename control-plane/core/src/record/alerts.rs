@@ -52,7 +52,9 @@ impl Repairer<'_> {
             .as_ref()
             .map_or(alert.request.pending.is_low_priority, StoredReason::depends_on_results);
         // The history is recalculated again once the outage's end is certain.
-        if was_dropped && outage.is_some_and(|outage| outage.may_continue) {
+        let is_provisional =
+            |outage: &Outage| outage.is_provisional(&self.segment.window, self.snapshot.cause);
+        if was_dropped && outage.is_some_and(is_provisional) {
             return;
         }
 

@@ -112,6 +112,9 @@ pub struct Outage {
 /// different regions coincide, they do so for less than this.
 const MIN_NOTIFIABLE_OUTAGE: TimeDelta = TimeDelta::from_millis(2_500);
 
+/// How long an unconfirmed outage that ended without an alert waits for the other regions' results.
+const MAX_CONFIRMATION_WAIT: TimeDelta = TimeDelta::from_mins(5);
+
 impl Outage {
     /// Returns `true` if this outage is worth reporting after the fact. This applies when real-time
     /// evaluation missed the outage even though the results arrived on time.
@@ -120,6 +123,22 @@ impl Outage {
     /// for them would be misleading.
     pub fn is_notifiable(&self) -> bool {
         !self.is_brief && !self.is_momentary()
+    }
+
+    /// Returns `true` if it is too early to report this finished outage.
+    fn is_provisional(&self, window: &Window, cause: RecomputeCause) -> bool {
+        self.may_continue || self.awaits_confirmation(window, cause)
+    }
+
+    /// Returns `true` if the regions without data may still reconnect and contradict the outage. If
+    /// all results were late, those regions have already had the time to do so.
+    fn awaits_confirmation(&self, window: &Window, cause: RecomputeCause) -> bool {
+        cause == RecomputeCause::StateChange
+            && self.is_unconfirmed()
+            && window.is_last()
+            && self
+                .ended_at
+                .is_some_and(|end| window.complete_through - end < MAX_CONFIRMATION_WAIT)
     }
 
     fn is_unconfirmed(&self) -> bool {

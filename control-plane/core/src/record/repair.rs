@@ -92,9 +92,9 @@ pub fn plan_repairs<'a>(
     repairs.extend(unreported_outages.map(|(outage, _)| IncidentRepair::CreateMissing(outage)));
 
     // A resolved incident can't be reopened, so wait until the outage has certainly ended.
-    repairs.retain(
-        |repair| !matches!(repair, IncidentRepair::CreateMissing(outage) if outage.may_continue),
-    );
+    repairs.retain(|repair| {
+        !matches!(repair, IncidentRepair::CreateMissing(outage) if outage.is_provisional(window, cause))
+    });
     repairs
 }
 

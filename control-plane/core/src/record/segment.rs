@@ -58,7 +58,7 @@ pub struct ComputedSegment {
     /// The agents' results that must be compared before the outages can be believed.
     pub trust_reviews: Vec<TrustReview>,
     pub latest_revision: Revision,
-    /// Whether an ongoing unconfirmed failure is the only reason to recalculate again.
+    /// Whether a recent unconfirmed failure is the only reason to recalculate again.
     pub is_unconfirmed: bool,
     /// Whether an alert is waiting for the start of the monitor's open incident to be corrected.
     pub is_start_awaited: bool,
@@ -156,7 +156,11 @@ impl PendingSegment {
 
         let mut rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
         let live_verdict = verdict_at(&stored_verdicts, rewrite_window.range.end);
-        let unconfirmed_from = unconfirmed_from.filter(|_| live_verdict == Some(Verdict::Unknown));
+        let awaiting_outage =
+            outages.iter().find(|outage| outage.awaits_confirmation(&window, request.cause));
+        let unconfirmed_from = awaiting_outage
+            .map(|outage| outage.started_at)
+            .or(unconfirmed_from.filter(|_| live_verdict == Some(Verdict::Unknown)));
         let provisional_end = provisional_end(&outages, &latest_revision, &window);
         rewrite.differs_since =
             unconfirmed_from.or(rewrite.differs_since).into_iter().chain(provisional_end).min();

@@ -10,6 +10,7 @@ use super::unconfirmed::Step;
 use super::window::interval;
 use crate::correlation::{CheckReport, RegionState, Thresholds, Verdict};
 use crate::history::{DistrustPeriod, History};
+use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
 use crate::vantage::{
     Agent, AgentObservation, ObservedTarget, TrustInput, peer_check_timeout, plan_trust,
@@ -42,37 +43,35 @@ pub struct SampledMonitor {
 }
 
 impl TrustReview {
-    /// Returns a review for each time that one region failed alone, either causing an outage or for
-    /// longer than the others needed to follow.
+    /// Returns a review for each region that may have caused an outage by itself, or that failed
+    /// alone for longer than the others needed to follow.
     pub(super) fn plan(steps: &[Step<'_>], history: &History, window: &Window) -> Vec<Self> {
-        let sole_region = |step: &Step<'_>| {
-            let evaluation = step.evaluation.as_ref().filter(|evaluation| evaluation.down == 1)?;
-            evaluation.regions_in(RegionState::Down).next()?.region_id
-        };
-
         let mut reviews: Vec<Self> = Vec::new();
-        let mut runs = steps.chunk_by(|a, b| sole_region(a) == sole_region(b)).peekable();
+        let mut runs = steps.chunk_by(|a, b| suspect_regions(a) == suspect_regions(b)).peekable();
         while let Some(run) = runs.next() {
             let start = run[0].at.max(window.range.start);
             let end = runs.peek().map_or(window.range.end, |next| next[0].at);
-            let Some(assignment) =
-                sole_region(&run[0]).and_then(|id| history.assignment_at(id, start))
-            else {
-                continue;
-            };
-
             let is_outage = run
                 .iter()
                 .flat_map(|step| &step.evaluation)
                 .any(|evaluation| evaluation.verdict == Verdict::Down);
             let is_lasting = run[0].spec.is_some_and(|spec| end - start > interval(spec));
-            let review =
-                Self { agent_id: assignment.agent_id.clone(), span: start..window.range.end };
-            if start < end.min(window.range.end)
-                && (is_outage || is_lasting)
-                && !reviews.iter().any(|earlier| earlier.covers(&review))
-            {
-                reviews.push(review);
+            // The regions of a global outage fail and recover one after another.
+            let is_suspicious = match suspect_regions(&run[0]).len() {
+                1 => is_outage || is_lasting,
+                _ => is_lasting,
+            };
+            if start >= end.min(window.range.end) || !is_suspicious {
+                continue;
+            }
+
+            let regions = suspect_regions(&run[0]).into_iter();
+            for assignment in regions.filter_map(|id| history.assignment_at(id, start)) {
+                let review =
+                    Self { agent_id: assignment.agent_id.clone(), span: start..window.range.end };
+                if !reviews.iter().any(|earlier| earlier.covers(&review)) {
+                    reviews.push(review);
+                }
             }
         }
         reviews
@@ -116,7 +115,10 @@ impl TrustReview {
             at += REVIEW_STEP;
             input.targets =
                 timelines.iter_mut().filter_map(|timeline| timeline.advance_to(at)).collect();
-            let plan = plan_trust(&input, at);
+            let mut plan = plan_trust(&input, at);
+            // In hindsight, the minimum period of distrust must not hide an outage that others saw.
+            let shared_outage_start = input.shared_outage_start(&self.agent_id, at);
+            plan.to_trust.extend(shared_outage_start.map(|_| self.agent_id.clone()));
             if plan.to_distrust.contains(&self.agent_id) {
                 let recovery_times = timelines.iter().filter_map(|timeline| timeline.recovered_at);
                 let from = input.fault_start(&self.agent_id, recovery_times, at);
@@ -129,8 +131,7 @@ impl TrustReview {
                 && let Some(period) = periods.last_mut()
                 && period.until == Some(range.end)
             {
-                let until = input.shared_outage_start(&self.agent_id, at).unwrap_or(at);
-                period.until = Some(until.min(range.end));
+                period.until = Some(shared_outage_start.unwrap_or(at).min(range.end));
             }
             for agent in &mut input.agents {
                 agent.distrusted_at.take_if(|_| plan.to_trust.contains(&agent.id));
@@ -145,6 +146,16 @@ impl TrustReview {
             .retain(|period| timelines.iter().any(|timeline| timeline.has_trusted_failure(period)));
         periods
     }
+}
+
+/// Returns the failing regions if only one is failing, or if they just reach the quorum while
+/// another region is up. In both cases, a single faulty agent could change the outcome.
+fn suspect_regions(step: &Step<'_>) -> Vec<RegionId> {
+    let evaluation = step.evaluation.iter().filter(|evaluation| {
+        evaluation.down == 1 || (evaluation.down == evaluation.quorum && evaluation.up > 0)
+    });
+    let regions = evaluation.flat_map(|evaluation| evaluation.regions_in(RegionState::Down));
+    regions.filter_map(|region| region.region_id).collect()
 }
 
 /// Replays a monitor's checks as each agent's latest observation.
