@@ -36,7 +36,11 @@ pub async fn find_divergent_monitors(
             UNION ALL SELECT s.monitor_id, 3 FROM series s JOIN bands b ON b.series = s.id
                 WHERE s.organisation_id = $1 GROUP BY s.monitor_id
                 HAVING MIN(b.certificate_expires_s) < MAX(b.certificate_expires_s)
-                    OR MAX(b.delay_us) - MIN(b.delay_us) >= $3
+            UNION ALL SELECT s.monitor_id, 3 FROM bands b CROSS JOIN series s
+                WHERE b.delay_us >= $3 AND s.id = b.series AND s.organisation_id = $1
+                    AND b.delay_us - $3 >= (SELECT MIN(o.delay_us)
+                        FROM series p JOIN bands o ON o.series = p.id
+                        WHERE p.organisation_id = $1 AND p.monitor_id = s.monitor_id)
         ) AS found GROUP BY monitor_id ORDER BY MIN(place), monitor_id LIMIT $2";
     let values = params![organisation_id, limit, MIN_OUTLIER_DELAY];
     tx.fetch_as(SQL, values, |row| row.get("monitor_id")).await
