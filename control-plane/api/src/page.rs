@@ -181,6 +181,17 @@ impl<T> Paged<T> {
         Self::new(rows, query, key)
     }
 
+    /// Selects a page of a computed list, whose cursor is the position of the page's last item.
+    pub(crate) fn by_position(
+        items: impl IntoIterator<Item = T>,
+        query: &PageQuery,
+    ) -> Result<Self, Problem> {
+        let offset = query.cursor_number()?;
+        let remaining = (1..).zip(items).skip_while(|(position, _)| *position <= offset);
+        let rows = remaining.take(query.fetch_limit()? as usize).collect();
+        Ok(Paged::new(rows, query, |(position, _)| position.to_string())?.map(|(_, item)| item))
+    }
+
     /// Creates a page of any length, with a cursor that continues from `next_key`.
     pub fn with_next_key(items: Vec<T>, next_key: Option<String>) -> Self {
         let next_cursor =

@@ -143,6 +143,30 @@ pub async fn list_names(
     }
 }
 
+/// Returns the monitors whose title contains `text`, ignoring case.
+pub async fn find_by_title(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    text: &str,
+) -> Result<Vec<MonitorId>, StoreError> {
+    const SQL: &str = r#"SELECT id, open_spec FROM monitors
+        WHERE organisation_id = $1 AND open_spec LIKE '%"title":%'"#;
+    #[derive(Deserialize)]
+    struct Titled {
+        title: Option<String>,
+    }
+
+    let text = text.to_lowercase();
+    let mut ids = Vec::new();
+    for row in &tx.fetch_all(SQL, params![organisation]).await? {
+        let Titled { title } = row.json("open_spec")?;
+        if title.is_some_and(|title| title.to_lowercase().contains(&text)) {
+            ids.push(row.get("id")?);
+        }
+    }
+    Ok(ids)
+}
+
 /// Returns `true` if `labels` contains all of `required_labels`. See [`Filter::labels`].
 pub fn has_labels(
     labels: &BTreeMap<String, String>,

@@ -298,6 +298,18 @@ pub async fn ever_existed(
     Ok(tx.fetch_optional(SQL, params![organisation, id]).await?.is_some())
 }
 
+/// Returns the current name of each monitor that exists.
+pub async fn names_by_id(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, String>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT id, name FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
+}
+
 /// Returns the number of monitors in an organisation.
 pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS monitors FROM monitors WHERE organisation_id = $1";

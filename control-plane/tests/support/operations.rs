@@ -117,6 +117,9 @@ fn incident_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/board", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/board/page", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/deliveries", Viewer, no_body, 200),
+        case(get.clone(), "/api/v1/expirations", Viewer, no_body, 200),
+        case(get.clone(), "/api/v1/alert-counts", Viewer, no_body, 200),
+        case(get.clone(), "/api/v1/monitors/{id}/revisions", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/capacity", Admin, no_body, 200),
         // These routes require monitors in the query string. `history.rs` covers the success case.
         case(get.clone(), "/api/v1/history", Viewer, no_body, 422),

@@ -22,6 +22,7 @@ mod evaluate;
 mod fact;
 mod functions;
 mod json;
+mod json_path;
 mod lower;
 mod message;
 mod node;
@@ -126,7 +127,8 @@ impl Expression {
         let root = stacker::grow(ASSERTION_STACK_BYTES, || {
             let env = cel::Env::default().with_optional_support(false);
             let tree = env.parser().max_recursion_depth(MAX_ASSERTION_NESTING).parse(source);
-            lower::Lowering::default().lower_expr(&tree.map_err(syntax_error)?)
+            lower::Lowering::default()
+                .lower_expr(&tree.map_err(|errors| syntax_error(source, errors))?)
         })?;
 
         let expression = Self { source: source.trim().to_owned(), root };
@@ -313,7 +315,10 @@ impl Expression {
 }
 
 /// Converts the parser's first error into a single-line syntax error.
-fn syntax_error(errors: cel::ParseErrors) -> CompileError {
+fn syntax_error(source: &str, errors: cel::ParseErrors) -> CompileError {
+    if let Some(hint) = json_path::hint(source) {
+        return CompileError::Syntax(hint);
+    }
     let Some(first_error) = errors.errors.first() else {
         return CompileError::Syntax(String::new());
     };

@@ -21,11 +21,13 @@ const GENERATED_SENTENCES: [(&str, &str); 3] =
     [("group", "told"), ("outages", "cause"), ("paths", "summary")];
 
 /// Endpoints that describe the current moment, and so can't be compared with a recording.
-const LIVE_ENDPOINTS: [&str; 7] = [
+const LIVE_ENDPOINTS: [&str; 9] = [
+    "alert-counts",
     "board",
     "board/checks",
     "board/page",
     "capacity",
+    "expirations",
     "me/sessions",
     "metrics/probes",
     "region-differences",

@@ -12,3 +12,7 @@ pub const MAX_CORRECTION_REASON_CHARS: usize =
 pub const MAX_REPORT_UNCOMPACTED_MONITORS: usize = 2_000;
 /// Maximum number of report schedules per organisation.
 pub const MAX_REPORT_SCHEDULES: i64 = 1_000;
+/// Maximum number of monitors named for one expiring certificate or domain.
+pub const MAX_MONITORS_PER_EXPIRATION: usize = 20;
+/// Maximum number of audit log entries read to find the authors of a page of monitor revisions.
+pub const MAX_REVISION_AUDIT_ENTRIES: i64 = 1_000;

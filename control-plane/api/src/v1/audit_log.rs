@@ -102,7 +102,8 @@ async fn list(
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
-/// Exports up to 100,000 audit log entries as a file, most recent first.
+/// Exports up to 100,000 audit log entries as a file, most recent first. If more entries match,
+/// the `hyperverge-warning` header says where to continue.
 #[utoipa::path(get, path = "/audit-log/export", tag = "people", operation_id = "export_audit_log",
     params(ExportQuery), responses((status = 200, body = String, content_type = "text/plain")))]
 async fn export(
@@ -122,6 +123,9 @@ async fn export(
         audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
     // Entries are immutable, so the latest entry's ID can serve as the `ETag` for the whole export.
     let latest_id = latest_entries.first().map(|entry| entry.id).unwrap_or_default();
+    let first_omitted =
+        audit::find_after_latest(&mut tx, caller.organisation, &filter, MAX_AUDIT_EXPORT_ENTRIES)
+            .await?;
     drop(tx);
 
     let header_row = if extension == "csv" { CSV_HEADER } else { "" };
@@ -152,7 +156,15 @@ async fn export(
         (ETAG, format!("\"{latest_id}\"")),
     ];
     let body = stream::iter([Ok(header_row.to_owned())]).chain(chunks);
-    Ok((headers, Body::from_stream(body)).into_response())
+    let warning = first_omitted.map(|entry| {
+        let message = format!(
+            "this export stops after {MAX_AUDIT_EXPORT_ENTRIES} entries; for older entries, export \
+             again up to {}",
+            ApiTimestamp::from(entry.at)
+        );
+        [("hyperverge-warning", message)]
+    });
+    Ok((headers, warning, Body::from_stream(body)).into_response())
 }
 
 const CSV_HEADER: &str = "at,actor,origin,action,kind,subject_id,subject,changes\r\n";

@@ -34,6 +34,7 @@ mod readiness;
 mod regions;
 mod report_schedules;
 mod reports;
+mod reviews;
 mod routes;
 mod secrets;
 mod silences;
@@ -101,6 +102,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(objectives::router())
         .merge(reports::router())
         .merge(report_schedules::router())
+        .merge(reviews::router())
         .merge(capacity::router())
         .merge(backtests::router())
         .merge(explain::router())

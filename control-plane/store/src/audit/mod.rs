@@ -14,6 +14,7 @@ pub use hyperverge_control_core::audit::{Changes, Diff, Field};
 use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
+use std::ops::RangeInclusive;
 use uuid::Uuid;
 
 /// An action to record in the audit log.
@@ -65,6 +66,15 @@ pub struct Filter {
     pub subject: Option<String>,
     pub from: Timestamp,
     pub to: Timestamp,
+}
+
+/// Identifies the entries about one resource.
+#[derive(Debug)]
+pub struct AuditedResource<'a> {
+    pub kind: &'a str,
+    pub id: Uuid,
+    /// The names under which the entries were recorded.
+    pub names: Vec<String>,
 }
 
 /// Records an action performed by an API caller.
@@ -129,6 +139,20 @@ pub async fn record_action(
     record(tx, caller, AuditEvent { action, kind, id, name, changes }).await
 }
 
+/// Builds a query for the entries that match a [`Filter`], most recent first.
+macro_rules! select_matching_sql {
+    ($limit:literal) => {
+        concat!(
+            "SELECT id, at, actor, origin, action, kind, subject_id, subject, changes
+            FROM audit_log WHERE organisation_id = $1 AND id < $2 AND at >= $3 AND at <= $4
+                AND ($5 IS NULL OR actor = $5) AND ($6 IS NULL OR kind = $6)
+                AND ($7 IS NULL OR subject = $7 OR subject_id = $7)
+            ORDER BY id DESC ",
+            $limit
+        )
+    };
+}
+
 /// Returns up to `limit` entries with an ID lower than `before_id`, most recent first.
 pub async fn list_page(
     tx: &mut Tx,
@@ -137,14 +161,41 @@ pub async fn list_page(
     before_id: AuditEntryId,
     limit: i64,
 ) -> Result<Vec<Entry>, StoreError> {
-    const SQL: &str = "SELECT id, at, actor, origin, action, kind, subject_id, subject, changes
-        FROM audit_log WHERE organisation_id = $1 AND id < $2 AND at >= $3 AND at <= $4
-            AND ($5 IS NULL OR actor = $5) AND ($6 IS NULL OR kind = $6)
-            AND ($7 IS NULL OR subject = $7 OR subject_id = $7)
-        ORDER BY id DESC LIMIT $8";
     let Filter { actor, kind, subject, from, to } = filter.clone();
     let values = params![organisation, before_id, from, to, actor, kind, subject, limit];
-    tx.fetch_as(SQL, values, entry_from_row).await
+    tx.fetch_as(select_matching_sql!("LIMIT $8"), values, entry_from_row).await
+}
+
+/// Returns the entry that follows the `count` most recent entries, if there are more than that.
+pub async fn find_after_latest(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    filter: &Filter,
+    count: i64,
+) -> Result<Option<Entry>, StoreError> {
+    let Filter { actor, kind, subject, from, to } = filter.clone();
+    let values = params![organisation, AuditEntryId::max(), from, to, actor, kind, subject, count];
+    tx.fetch_optional_as(select_matching_sql!("LIMIT 1 OFFSET $8"), values, entry_from_row).await
+}
+
+/// Returns up to `limit` entries in `period` that created or changed a resource, oldest first.
+pub async fn list_edits(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    resource: AuditedResource<'_>,
+    period: RangeInclusive<Timestamp>,
+    limit: i64,
+) -> Result<Vec<Entry>, StoreError> {
+    // The condition on the length selects the partial index. A change of source isn't an edit.
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM audit_log
+        WHERE organisation_id = $1 AND kind = $2 AND subject_id = $3 AND LENGTH(subject) <= 500
+            AND +at BETWEEN $4 AND $5 AND action IN ('created', 'changed')
+            AND changes NOT LIKE '{\"applied_by\":%' AND subject ", texts "$6",
+        " ORDER BY +at, id LIMIT $7");
+    let AuditedResource { kind, id, names } = resource;
+    let (from, to) = period.into_inner();
+    let values = params![organisation, kind, id.to_string(), from, to, names, limit];
+    tx.fetch_as(sql, values, entry_from_row).await
 }
 
 /// Returns the ID of the resource of this `kind` that was last renamed from `name`.

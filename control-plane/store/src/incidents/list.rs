@@ -1,7 +1,7 @@
 //! Lists incidents that match a filter.
 
 use super::{Incident, incident_from_row};
-use crate::{StoreError, Tx, params};
+use crate::{Dialect, StoreError, Tx, monitor_search, params};
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::incident::IncidentState;
@@ -26,7 +26,7 @@ pub struct Filter {
     pub since: Option<Timestamp>,
     /// Only include incidents that started before this time.
     pub until: Option<Timestamp>,
-    /// Case-insensitive text to find in the subject's name, the summary or the group's cause.
+    /// Case-insensitive text to find in the subject's name, the monitor's title, the summary or the group's cause.
     pub text: Option<String>,
     /// Returns only one matching incident per group, preferring unresolved incidents and then the
     /// group's primary incident.
@@ -36,7 +36,7 @@ pub struct Filter {
 /// Builds the `FROM` and `WHERE` clauses with an extra condition that can use an index. Without
 /// that condition, listing open incidents would scan the whole table.
 macro_rules! matching_incidents_sql {
-    ($indexed_condition:literal) => {
+    ($indexed_condition:literal, $in_titled_monitors:literal) => {
         concat!(
             " FROM incidents WHERE organisation_id = $1 AND ",
             $indexed_condition,
@@ -51,7 +51,9 @@ macro_rules! matching_incidents_sql {
                 AND (resolved_at IS NULL OR resolved_at >= $13)
                 AND (started_at < $14 OR opened_at < $14)
                 AND ($15 = '' OR LOWER(subject_name || ' ' || summary) LIKE LOWER($15) ESCAPE '!'
-                    OR group_id IN (SELECT g.id FROM incident_groups g WHERE g.organisation_id = $1
+                    OR subject_id ",
+            $in_titled_monitors,
+            " OR group_id IN (SELECT g.id FROM incident_groups g WHERE g.organisation_id = $1
                         AND LOWER(g.cause_value) LIKE LOWER($15) ESCAPE '!'))"
         )
     };
@@ -60,26 +62,33 @@ macro_rules! matching_incidents_sql {
 /// Selects the SQL for [`list_page`]. The incident that represents a group doesn't depend on the
 /// cursor, so the group appears on exactly one page.
 macro_rules! list_page_sql {
-    ($collapse_groups:expr, $indexed_condition:literal) => {
-        if $collapse_groups {
+    (@build $filter:expr, $indexed_condition:literal, $in_titled_monitors:literal) => {
+        if $filter.collapse_groups {
             concat!(
                 "SELECT *",
-                matching_incidents_sql!($indexed_condition),
+                matching_incidents_sql!($indexed_condition, $in_titled_monitors),
                 " AND id < $2 AND (group_id IS NULL OR id IN (
                     SELECT DISTINCT FIRST_VALUE(id) OVER (PARTITION BY group_id ORDER BY
                         resolved_at IS NOT NULL,
                         id <> (SELECT g.lead_incident_id FROM incident_groups g
                             WHERE g.organisation_id = $1 AND g.id = incidents.group_id),
                         id)",
-                matching_incidents_sql!($indexed_condition),
+                matching_incidents_sql!($indexed_condition, $in_titled_monitors),
                 " AND group_id IS NOT NULL)) ORDER BY id DESC LIMIT $6"
             )
         } else {
             concat!(
                 "SELECT *",
-                matching_incidents_sql!($indexed_condition),
+                matching_incidents_sql!($indexed_condition, $in_titled_monitors),
                 " AND id < $2 ORDER BY id DESC LIMIT $6"
             )
+        }
+    };
+    ($tx:expr, $filter:expr, $indexed_condition:literal) => {
+        match $tx.dialect() {
+            Dialect::Sqlite => list_page_sql!(
+                @build $filter, $indexed_condition, "IN (SELECT value FROM json_each($16))"),
+            Dialect::Postgres => list_page_sql!(@build $filter, $indexed_condition, "= ANY($16)"),
         }
     };
 }
@@ -95,12 +104,12 @@ pub async fn list_page(
 ) -> Result<Vec<Incident>, StoreError> {
     let state_is_resolved = filter.state.map(|state| state == IncidentState::Resolved);
     let sql = match filter.resolved.or(state_is_resolved) {
-        Some(false) => list_page_sql!(filter.collapse_groups, "resolved_at IS NULL"),
-        _ if filter.group.is_some() => list_page_sql!(filter.collapse_groups, "group_id = $11"),
+        Some(false) => list_page_sql!(tx, filter, "resolved_at IS NULL"),
+        _ if filter.group.is_some() => list_page_sql!(tx, filter, "group_id = $11"),
         _ if filter.subject.is_some() => {
-            list_page_sql!(filter.collapse_groups, "subject_kind = $4 AND subject_id = $5")
+            list_page_sql!(tx, filter, "subject_kind = $4 AND subject_id = $5")
         }
-        _ => list_page_sql!(filter.collapse_groups, "TRUE"),
+        _ => list_page_sql!(tx, filter, "TRUE"),
     };
 
     let resolved_filter: i64 = match filter.resolved {
@@ -114,6 +123,11 @@ pub async fn list_page(
     };
     let before_id = before_id.unwrap_or(IncidentId::max());
 
+    let titled_monitors = match &filter.text {
+        Some(text) => monitor_search::find_by_title(tx, organisation_id, text).await?,
+        None => Vec::new(),
+    };
+
     let mut values = params![organisation_id, before_id, resolved_filter, kind, subject, limit];
     values.extend(params![
         filter.state.map_or("", IncidentState::as_str),
@@ -125,6 +139,7 @@ pub async fn list_page(
         filter.since.unwrap_or(Timestamp::MIN),
         filter.until.unwrap_or(Timestamp::MAX),
         filter.text.as_deref().map(contains_pattern).unwrap_or_default(),
+        Vec::from_iter(titled_monitors.iter().map(ToString::to_string)),
     ]);
     tx.fetch_as(sql, values, incident_from_row).await
 }

@@ -7,6 +7,7 @@
 mod acknowledge;
 mod announce;
 mod change;
+pub mod counts;
 mod failing;
 pub mod installation;
 mod list;

@@ -119,6 +119,10 @@ impl<'a> ApplyBatch<'a> {
         let options = self.run.options;
         let ids = self.pending_monitors.flush(ctx.tx, ctx.api, ctx.caller).await?;
         self.pending_bytes = 0;
+        if !self.run.is_managed {
+            return Ok(());
+        }
+
         let owner = self.owner();
         Ok(sources::set_owner(
             ctx.tx,

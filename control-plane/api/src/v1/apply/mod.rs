@@ -15,7 +15,7 @@ mod windows;
 
 use crate::admission::RequestMemory;
 use crate::caller::Viewer;
-use crate::input::query_pairs;
+use crate::input::{Params, query_pairs};
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
 use crate::resource::{Context, IssuedSecret};
 use crate::{Api, Problem, body};
@@ -42,6 +42,16 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 /// An apply request without its resources, which `request.rs` extracts before parsing the rest.
 type ApplyOptions = types::ApplyRequest<IgnoredAny>;
 
+/// Unknown parameters are ignored, because released versions didn't read the query string.
+#[derive(serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ApplyQuery {
+    /// Set to `false` for a one-time import. The resources aren't assigned to `source`, so they are
+    /// treated like manually created resources. Can't be combined with `prune`.
+    #[param(default = true)]
+    managed: Option<bool>,
+}
+
 /// The result of applying one resource, which was created, updated or left unchanged.
 pub(crate) struct UpsertOutcome {
     /// The resource's ID, or `None` for a maintenance window that has already ended and so was not
@@ -66,7 +76,7 @@ type AppliedIds = BTreeSet<(ResourceKind, Uuid)>;
 /// Creates and updates resources to match your configuration files. Either all changes are applied
 /// or none are. Set `strict` to get an HTTP error if a resource is rejected.
 #[utoipa::path(post, path = "/apply", tag = "monitors", operation_id = "apply",
-    request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult),
+    params(ApplyQuery), request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult),
         (status = 412, description = "In strict mode, a resource's `revision` is outdated")))]
 async fn apply(
     State(api): State<Api>,
@@ -79,6 +89,9 @@ async fn apply(
             return Err(Problem::invalid_field(name, "must be in the body, not in the URL"));
         }
     }
+
+    let Params(ApplyQuery { managed }) = Params::from_uri(request.uri())?;
+    let is_managed = managed.unwrap_or(true);
 
     let memory = RequestMemory::for_request(&request, &api);
     let body = body::read(request, MAX_APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
@@ -100,6 +113,9 @@ async fn apply(
         options.repository.as_ref().map(|name| super::sources::parse_name("repository", name));
     let repository = repository.transpose()?;
     validate_paths(&options)?;
+    if options.prune && !is_managed {
+        return Err(Problem::invalid_field("prune", "cannot be combined with `managed=false`"));
+    }
     if resources.is_empty() && options.prune {
         let message = "must not be empty when `prune` is set, because that would delete every resource \
              managed by this source";
@@ -124,6 +140,7 @@ async fn apply(
     let run = one::ApplyRun {
         windows,
         options: &options,
+        is_managed,
         secret_values: &secret_values,
         unchanged_monitors,
     };

@@ -21,6 +21,8 @@ use uuid::Uuid;
 #[derive(Clone, Copy)]
 pub(super) struct ApplyRun<'a> {
     pub(super) options: &'a ApplyOptions,
+    /// Whether to assign the resources to the request's source.
+    pub(super) is_managed: bool,
     /// Secret values fetched from secret managers.
     pub(super) secret_values: &'a SourceValues,
     pub(super) unchanged_monitors: &'a UnchangedMonitors,
@@ -65,7 +67,7 @@ pub(super) async fn upsert(
     if !caller.can_edit() {
         outcome.changes.retain(|_, change| *change != secret_change());
     }
-    let Some(id) = outcome.id else { return Ok(outcome) };
+    let Some(id) = outcome.id.filter(|_| run.is_managed) else { return Ok(outcome) };
 
     // If the request does not specify a repository, keep the resource's existing one.
     let existing_repository =

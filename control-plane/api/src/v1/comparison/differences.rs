@@ -46,8 +46,6 @@ pub(super) async fn list(
     Viewer(caller): Viewer,
     ListQuery { page, filter: query }: ListQuery<DifferencesQuery>,
 ) -> Result<Paged<types::RegionDifference>, Problem> {
-    let offset = page.cursor_number()?;
-    let fetch_limit = page.fetch_limit()? as usize;
     let label_filter =
         query.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
 
@@ -70,10 +68,7 @@ pub(super) async fn list(
         difference.representative.region.is_none_or(|region| matches_region(region.id))
     });
 
-    let numbered_differences =
-        (1..).zip(matches).filter(|(number, _)| *number > offset).take(fetch_limit).collect();
-    Ok(Paged::new(numbered_differences, &page, |(number, _)| number.to_string())?
-        .map(|(_, difference)| to_response(difference)))
+    Ok(Paged::by_position(matches, &page)?.map(to_response))
 }
 
 fn to_response(difference: Difference<'_>) -> types::RegionDifference {

@@ -45,7 +45,7 @@ pub(super) struct IncidentsQuery {
     since: Option<String>,
     /// Only include incidents that started before this time (RFC 3339).
     until: Option<String>,
-    /// Search for text in the monitor name, the summary or the group's cause, ignoring case.
+    /// Search for text in the monitor's name or title, the summary or the group's cause, ignoring case.
     text: Option<String>,
     /// Return only one incident per group. Use the `group` filter to list the others. Combined with
     /// `label`, a group can appear once on each page.

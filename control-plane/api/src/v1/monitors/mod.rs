@@ -24,6 +24,7 @@ mod regions;
 mod rename;
 mod renamed_entry;
 pub(super) mod results;
+mod revisions;
 mod secrets;
 mod series;
 mod trace;
@@ -108,6 +109,7 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
         .routes(routes!(series::series))
         .routes(routes!(measurements::measurements))
         .routes(routes!(referrers::references))
+        .routes(routes!(revisions::list))
         .routes(routes!(trial::check))
         .routes(routes!(gate::test))
         .routes(routes!(check::check))

@@ -69,6 +69,7 @@ struct RejectedMonitor {
 
 /// Applies the same update to as many as 1,000 monitors. Monitors that fail validation are skipped,
 /// and the rest are still updated. If a team editor may not update one of the monitors, none is updated.
+/// Once it has started, the update finishes even if the client disconnects.
 #[utoipa::path(patch, path = "/monitors", tag = "monitors", operation_id = "change_monitors",
     params(PatchQuery), request_body = BulkUpdateRequest, responses((status = 200, body = BulkUpdateResponse)))]
 pub(super) async fn patch_many(
@@ -87,16 +88,21 @@ pub(super) async fn patch_many(
 
     let ids = select.resolve_ids(&api, caller.organisation).await?;
     let update = BulkUpdate { ids, change, merge: merge == Some(true) };
-    if caller.is_team_editor && !dry_run {
+    if dry_run {
+        return update.run(&api, caller, Mode::DryRun).await.map(Json);
+    }
+    if caller.is_team_editor {
         // Find any denial before the first batch commits.
         update.run(&api, caller, Mode::DryRun).await?;
     }
-    let response =
-        update.run(&api, caller, if dry_run { Mode::DryRun } else { Mode::Commit }).await?;
-    if response.changed > 0 && !dry_run {
+
+    // A separate task isn't cancelled between batches if the client disconnects or times out.
+    let task = tokio::spawn(async move {
+        let result = update.run(&api, caller, Mode::Commit).await;
         (super::KIND.after_commit)(&api);
-    }
-    Ok(Json(response))
+        result
+    });
+    task.await.map_err(Problem::internal)?.map(Json)
 }
 
 struct BulkUpdate {

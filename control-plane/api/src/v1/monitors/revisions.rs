@@ -1,0 +1,78 @@
+//! `GET /monitors/{id}/revisions`.
+
+use super::KIND;
+use crate::caller::Viewer;
+use crate::id::Id;
+use crate::input::Params;
+use crate::limits::MAX_REVISION_AUDIT_ENTRIES;
+use crate::page::{Page, PageQuery, Paged};
+use crate::{Api, Problem};
+use axum::extract::State;
+use hyperverge_api_types::MonitorRevision;
+use hyperverge_control_core::audit::Diff;
+use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store::audit::{self, AuditedResource, Entry};
+use hyperverge_control_store::monitor_revisions::{self, Revision};
+
+/// Lists the stored versions of a monitor, most recent first, with who saved each one and what
+/// changed. A revision is kept for as long as the uptime history, counted from when it was replaced.
+#[utoipa::path(get, path = "/monitors/{id}/revisions", tag = "monitors", operation_id = "list_monitor_revisions",
+    params(("id" = uuid::Uuid, Path), PageQuery), responses((status = 200, body = Page<MonitorRevision>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id<MonitorId>,
+    Params(page): Params<PageQuery>,
+) -> Result<Paged<MonitorRevision>, Problem> {
+    let organisation = caller.organisation;
+    let before = page.parse_cursor(|key| key.parse().ok())?.unwrap_or(i64::MAX);
+    let mut tx = api.shared.store.read().await?;
+    // The extra row that detects another page is also the predecessor of this page's last revision.
+    let revisions =
+        monitor_revisions::list_page(&mut tx, organisation, id, before, page.fetch_limit()?)
+            .await?;
+    let (Some(newest), Some(oldest)) = (revisions.first(), revisions.last()) else {
+        return Err(KIND.not_found());
+    };
+
+    let names = revisions.iter().map(|revision| revision.spec.name.clone()).collect();
+    let resource = AuditedResource { kind: KIND.audit_kind, id: id.as_uuid(), names };
+    let period = oldest.created_at..=newest.replaced_at.unwrap_or(Timestamp::MAX);
+    let edits =
+        audit::list_edits(&mut tx, organisation, resource, period, MAX_REVISION_AUDIT_ENTRIES)
+            .await?;
+
+    let items = revisions.iter().enumerate().map(|(index, revision)| {
+        to_response(revision, revisions.get(index + 1), find_edit(revision, &edits))
+    });
+    Paged::new(items.collect(), &page, |item| item.revision.to_string())
+}
+
+/// Finds the audit log entry of the request that saved `revision`, which is written just afterwards.
+fn find_edit<'a>(revision: &Revision, edits: &'a [Entry]) -> Option<&'a Entry> {
+    let edit = edits.iter().find(|edit| edit.at >= revision.created_at)?;
+    let belongs_to_next = revision.replaced_at.is_some_and(|replaced_at| edit.at >= replaced_at);
+    (edit.at == revision.created_at || !belongs_to_next).then_some(edit)
+}
+
+fn to_response(
+    revision: &Revision,
+    previous: Option<&Revision>,
+    edit: Option<&Entry>,
+) -> MonitorRevision {
+    let mut changes = Diff::default();
+    if let Some(previous) = previous {
+        changes = Diff::between(&previous.spec, &revision.spec);
+        if changes.is_empty() || edit.is_some_and(|edit| edit.changes.contains_key("secrets")) {
+            changes.add_secret_change("secrets");
+        }
+    }
+    MonitorRevision {
+        revision: revision.revision,
+        created_at: revision.created_at.into(),
+        actor: edit.map(|edit| edit.actor.clone()),
+        changes: changes.into(),
+        spec: revision.spec.clone().into(),
+    }
+}

@@ -1,0 +1,187 @@
+//! `GET /expirations` and `GET /alert-counts`, which summarise all monitors for routine reviews.
+
+use crate::caller::Viewer;
+use crate::limits::MAX_MONITORS_PER_EXPIRATION;
+use crate::page::{ListQuery, Page, PageQuery, Paged};
+use crate::v1::monitors::filter::parse_label_filters;
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp as ApiTimestamp, teams};
+use axum::extract::State;
+use hyperverge_api_types::{AlertCount, Expiration};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_store::expirations::{self, MonitorExpiry};
+use hyperverge_control_store::incidents::counts;
+use hyperverge_control_store::monitor_search::{self, Filter};
+use hyperverge_control_store::{Tx, monitors};
+use hyperverge_protocol::duration::Span;
+use serde::Deserialize;
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+const DEFAULT_EXPIRY_WINDOW: Span = Span::from_secs(30 * 86_400);
+const DEFAULT_ALERT_PERIOD: TimeDelta = TimeDelta::from_days(7);
+const CERTIFICATE: &str = "certificate";
+const DOMAIN: &str = "domain";
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list_expirations)).routes(routes!(list_alert_counts))
+}
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct ExpirationsQuery {
+    /// How far to look ahead.
+    #[param(value_type = Option<String>, default = "30d")]
+    within: Option<Span>,
+    /// Filter by kind: `certificate` or `domain`.
+    kind: Option<String>,
+    /// Filter by a comma-separated list of monitor labels, such as `team:payments`.
+    label: Option<String>,
+    /// Only include monitors that belong to one of these comma-separated teams.
+    team: Option<String>,
+}
+
+/// Lists the certificates and domain registrations that expire soon or have expired, earliest first.
+/// Certificates come from every enabled monitor that uses TLS, and registrations from enabled
+/// `domain` monitors.
+#[utoipa::path(get, path = "/expirations", tag = "monitors", operation_id = "list_expirations",
+    params(PageQuery, ExpirationsQuery), responses((status = 200, body = Page<Expiration>)))]
+async fn list_expirations(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    ListQuery { page, filter: query }: ListQuery<ExpirationsQuery>,
+) -> Result<Paged<Expiration>, Problem> {
+    let kinds = [CERTIFICATE, DOMAIN].map(|kind| (kind, kind));
+    let kind = named::parse_choice("kind", query.kind.as_deref(), &kinds)?;
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let selection =
+        Selection::load(&mut tx, organisation, query.label.as_deref(), query.team.as_deref())
+            .await?;
+    let window_ms = query.within.unwrap_or(DEFAULT_EXPIRY_WINDOW).as_millis();
+    let until = tx.now().await?.as_millis().saturating_add_unsigned(window_ms);
+    let until = Timestamp::from_millis(until);
+
+    let mut items = Vec::new();
+    if kind != Some(DOMAIN) {
+        let monitors = expirations::list_certificates(&mut tx, organisation, until).await?;
+        items.extend(group_by_host(CERTIFICATE, monitors, &selection));
+    }
+    if kind != Some(CERTIFICATE) {
+        let monitors = expirations::list_domains(&mut tx, organisation, until).await?;
+        items.extend(group_by_host(DOMAIN, monitors, &selection));
+    }
+    items.sort_by_key(|item| item.expires_at);
+    Paged::by_position(items, &page)
+}
+
+/// Combines the monitors that observe the same expiry on the same host.
+fn group_by_host(
+    kind: &str,
+    mut monitors: Vec<MonitorExpiry>,
+    selection: &Selection,
+) -> Vec<Expiration> {
+    monitors.retain(|monitor| selection.contains(monitor.id));
+    monitors
+        .sort_by(|a, b| (a.expires_at, &a.host, &a.name).cmp(&(b.expires_at, &b.host, &b.name)));
+
+    let groups = monitors.chunk_by(|a, b| a.expires_at == b.expires_at && a.host == b.host);
+    let to_item = |group: &[MonitorExpiry]| {
+        let listed = group.iter().take(MAX_MONITORS_PER_EXPIRATION);
+        Expiration {
+            kind: kind.to_owned(),
+            host: group[0].host.clone(),
+            expires_at: group[0].expires_at.into(),
+            monitor_count: group.len() as u64,
+            monitors: listed.map(|monitor| monitor.name.clone()).collect(),
+        }
+    };
+    groups.map(to_item).collect()
+}
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct AlertCountsQuery {
+    /// The start of the period. Defaults to seven days before its end.
+    since: Option<ApiTimestamp>,
+    /// The end of the period. Defaults to now.
+    until: Option<ApiTimestamp>,
+    /// Filter by a comma-separated list of monitor labels, such as `team:payments`.
+    label: Option<String>,
+    /// Only include monitors that belong to one of these comma-separated teams.
+    team: Option<String>,
+}
+
+/// Lists the monitors with incidents that started in a period, those with the most alerts first.
+/// Deleted monitors are omitted. Use `POST /backtests` to try other settings for a noisy monitor.
+#[utoipa::path(get, path = "/alert-counts", tag = "incidents", operation_id = "list_alert_counts",
+    params(PageQuery, AlertCountsQuery), responses((status = 200, body = Page<AlertCount>)))]
+async fn list_alert_counts(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    ListQuery { page, filter: query }: ListQuery<AlertCountsQuery>,
+) -> Result<Paged<AlertCount>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let end = query.until.map_or(now, Timestamp::from).min(now);
+    let start = query.since.map_or(end - DEFAULT_ALERT_PERIOD, Timestamp::from);
+    if start >= end {
+        return Err(Problem::invalid_field("since", "must be in the past, and before `until`"));
+    }
+
+    let selection =
+        Selection::load(&mut tx, organisation, query.label.as_deref(), query.team.as_deref())
+            .await?;
+    let mut counts = counts::count_by_monitor(&mut tx, organisation, start..end).await?;
+    counts.retain(|count| selection.contains(count.monitor_id));
+    let ids = counts.iter().map(|count| count.monitor_id).collect();
+    let mut names = monitors::names_by_id(&mut tx, organisation, ids).await?;
+
+    counts.sort_by_key(|count| {
+        (Reverse((count.alerts, count.incidents, count.last_started_at)), count.monitor_id)
+    });
+    let items = counts.into_iter().filter_map(|count| {
+        Some(AlertCount {
+            monitor_id: count.monitor_id.as_uuid(),
+            monitor: names.remove(&count.monitor_id)?,
+            alerts: count.alerts.unsigned_abs(),
+            incidents: count.incidents.unsigned_abs(),
+            duration_seconds: (count.duration_ms.max(0) / 1_000).unsigned_abs(),
+            last_started_at: count.last_started_at.into(),
+        })
+    });
+    Paged::by_position(items, &page)
+}
+
+/// The monitors that match a request's filters, or `None` if it has no filters.
+struct Selection(Option<BTreeSet<MonitorId>>);
+
+impl Selection {
+    async fn load(
+        tx: &mut Tx,
+        organisation: OrganisationId,
+        label: Option<&str>,
+        team: Option<&str>,
+    ) -> Result<Self, Problem> {
+        let filter = Filter {
+            labels: label.map(parse_label_filters).transpose()?.unwrap_or_default(),
+            teams: teams::parse_filter(team)?,
+            ..Filter::default()
+        };
+        if filter.is_empty() {
+            return Ok(Self(None));
+        }
+        let matches = monitor_search::list_names(tx, organisation, &filter, "", usize::MAX).await?;
+        Ok(Self(Some(matches.into_iter().map(|(id, _)| id).collect())))
+    }
+
+    fn contains(&self, id: MonitorId) -> bool {
+        self.0.as_ref().is_none_or(|ids| ids.contains(&id))
+    }
+}

@@ -1,0 +1,122 @@
+//! Finds the certificates and domain registrations that expire soon.
+
+use super::results::{latest_checks_sql, max_due_time};
+use super::{Row, StoreError, Tx};
+use crate::bulk_reads::deserialize_nullable_bytes;
+use crate::{damage, fetch_bulk_by_monitor, from_row, params};
+use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::time::Timestamp;
+use hyperverge_protocol::date::parse_rfc3339;
+use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::outcome::Details;
+use hyperverge_protocol::probes::{FactValue, domain};
+use hyperverge_protocol::wire;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// The earliest expiry that any of an enabled monitor's regions observes.
+#[derive(Debug, Clone)]
+pub struct MonitorExpiry {
+    pub id: MonitorId,
+    pub name: String,
+    pub host: String,
+    pub expires_at: Timestamp,
+}
+
+/// Returns the monitors whose certificates expire by `until`.
+pub async fn list_certificates(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    until: Timestamp,
+) -> Result<Vec<MonitorExpiry>, StoreError> {
+    // A baseline keeps its certificate while the target is down, but only the last one that it saw.
+    // Warnings also cover a host whose servers present different certificates.
+    const SQL: &str = "SELECT m.id, m.name, m.open_spec, MIN(o.expires_at) AS expires_at
+        FROM (
+            SELECT s.monitor_id, b.certificate_expires_s * 1000 AS expires_at, b.target_revision
+            FROM bands b CROSS JOIN series s
+            WHERE b.certificate_expires_s <= $3 AND s.id = b.series AND s.organisation_id = $1
+                AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
+                    AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
+                    AND a.ended_at IS NULL)
+            UNION ALL SELECT monitor_id, expires_at, NULL FROM expiring_certificates
+            WHERE organisation_id = $1 AND warnings > 0 AND expires_at <= $2
+        ) o CROSS JOIN monitors m
+        WHERE m.organisation_id = $1 AND m.id = o.monitor_id AND m.enabled
+            AND COALESCE(o.target_revision, m.target_revision) = m.target_revision
+        GROUP BY m.organisation_id, m.id";
+    let parse_row = |row: &Row| {
+        let host = target_host(&row.get::<String>("open_spec")?);
+        Ok(from_row!(row => MonitorExpiry { get: id, name, expires_at; .. host: host, }))
+    };
+    tx.fetch_as(SQL, params![organisation, until, until.as_secs()], parse_row).await
+}
+
+/// Returns the domain monitors whose registrations expire by `until`.
+pub async fn list_domains(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    until: Timestamp,
+) -> Result<Vec<MonitorExpiry>, StoreError> {
+    #[derive(Deserialize)]
+    struct CheckRow {
+        name: String,
+        spec: String,
+        #[serde(deserialize_with = "deserialize_nullable_bytes")]
+        details: Option<Vec<u8>>,
+        id: MonitorId,
+    }
+
+    // The pattern avoids parsing every specification. Any other match has no expiry date.
+    const SELECT_MONITORS: &str = r#"SELECT id FROM monitors
+        WHERE organisation_id = $1 AND enabled AND open_spec LIKE '%"kind":"domain"%'"#;
+    // Only read checks in which the registry responded: ok (1), degraded (2) or these failures.
+    let select_checks = latest_checks_sql!(
+        tx,
+        "m.name, m.open_spec",
+        bytes["c.details"],
+        uuids["s.monitor_id"],
+        "series s CROSS JOIN monitors m",
+        "+revision >= m.target_revision
+            AND (outcome IN (1, 2) OR reason IN ('domain_ends', 'domain_suspended', 'assertion'))",
+        "s.organisation_id = $1 AND m.organisation_id = $1 AND m.id = s.monitor_id
+            AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
+                AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
+                AND a.ended_at IS NULL)"
+    );
+
+    let ids = tx.fetch_as(SELECT_MONITORS, params![organisation], |row| row.get("id")).await?;
+    let values = params![organisation, max_due_time(tx).await?];
+    let rows: Vec<CheckRow> = fetch_bulk_by_monitor(tx, select_checks, values, ids).await?;
+
+    let mut monitors: BTreeMap<MonitorId, MonitorExpiry> = BTreeMap::new();
+    for CheckRow { name, spec, details, id } in rows {
+        let expiry = details.as_deref().and_then(decode_domain_expiry);
+        if let Some(expires_at) = expiry.filter(|at| *at <= until) {
+            let host = target_host(&spec);
+            let monitor =
+                monitors.entry(id).or_insert(MonitorExpiry { id, name, host, expires_at });
+            monitor.expires_at = monitor.expires_at.min(expires_at);
+        }
+    }
+    Ok(monitors.into_values().collect())
+}
+
+/// Returns the host name in a specification's target. The `host` column can be a proxy instead.
+fn target_host(spec_json: &str) -> String {
+    #[derive(Default, Deserialize)]
+    struct Spec {
+        target: String,
+    }
+
+    let Spec { target } = serde_json::from_str(spec_json).unwrap_or_default();
+    let url = parse_url(&target).ok();
+    let host = url.as_ref().and_then(|url| url.host_str());
+    host.unwrap_or_else(|| target.trim_end_matches(":443")).to_owned()
+}
+
+fn decode_domain_expiry(details: &[u8]) -> Option<Timestamp> {
+    let details = Details::from_wire(&damage::decode::<wire::Details>("details", details)?);
+    let FactValue::Text(date) = details.facts.get(&domain::EXPIRES)? else { return None };
+    parse_rfc3339(date).map(Timestamp::from_millis)
+}
