@@ -1,6 +1,7 @@
 //! The `hyperverge backtest` command, which replays stored results against a proposed alerting
 //! policy.
 
+use crate::monitors::MonitorSelector;
 use crate::print::{self, row};
 use crate::session::{Output, client, parse_optional_argument};
 use crate::times;
@@ -13,10 +14,10 @@ use serde_json::{Map, Value, json};
 /// The proposed policy. Omitted settings keep their current values.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Name or ID of the monitor.
-    monitor: String,
+    #[command(flatten)]
+    monitors: MonitorSelector,
     /// Start of the time range, such as 2027-01-31 or 7d. Defaults to one day before --to.
-    #[arg(long, value_name = "TIME", value_parser = times::expand_past)]
+    #[arg(long, alias = "since", value_name = "TIME", value_parser = times::expand_past)]
     from: Option<String>,
     /// End of the time range, such as 2027-01-31 or 7d. Defaults to now.
     #[arg(long, value_name = "TIME", value_parser = times::expand_past)]
@@ -58,11 +59,15 @@ pub struct Options {
 
 /// Runs the backtest and prints the result.
 pub async fn run(options: Options) -> Result<()> {
-    let request = build_request(&options)?;
-    options.output.print(&client()?.post("backtests", &request).await?, print_backtest)
+    let client = client()?;
+    let run_backtest = async |id: &str| {
+        let request = build_request(&options, id)?;
+        options.output.print(&client.post("backtests", &request).await?, print_backtest)
+    };
+    options.monitors.run_each(&client, options.output, run_backtest).await
 }
 
-fn build_request(options: &Options) -> Result<NewBacktest> {
+fn build_request(options: &Options, monitor: &str) -> Result<NewBacktest> {
     let mut policy = Map::new();
     let mut flap = Map::new();
     let numbers = [("fail_after", options.fail_after), ("recover_after", options.recover_after)];
@@ -95,7 +100,7 @@ fn build_request(options: &Options) -> Result<NewBacktest> {
     }
 
     Ok(NewBacktest {
-        monitor: options.monitor.clone(),
+        monitor: monitor.to_owned(),
         from: parse_optional_argument("from", options.from.as_deref())?,
         to: parse_optional_argument("to", options.to.as_deref())?,
         policy,
@@ -152,7 +157,7 @@ mod tests {
 
     fn request_for(flags: &[&str]) -> Result<Value> {
         let args = [&["backtest", "shop"], flags].concat();
-        Ok(json!(build_request(&TestCli::try_parse_from(args)?.options)?))
+        Ok(json!(build_request(&TestCli::try_parse_from(args)?.options, "shop")?))
     }
 
     #[test]

@@ -22,14 +22,17 @@ use crate::resource::StandardVerbs;
 use crate::session::Output;
 use crate::syntax::{self, UsageError, examples::Examples};
 use crate::{
-    backtest, check, client, code, commands, discover, gate, import, incidents, login, monitors,
-    print, status,
+    backtest, check, client, code, commands, contexts, discover, gate, import, incidents, login,
+    monitors, print, status, watch,
 };
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use anyhow::Context as _;
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use futures_util::future::LocalBoxFuture;
 use hyperverge_api_types::{MaintenanceWindow, Objective, Silence, StatusPost};
 use std::path::PathBuf;
 use std::process::ExitCode;
+
+pub(crate) const CONTEXT_VARIABLE: &str = "HYPERVERGE_CONTEXT";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -48,8 +51,14 @@ pub struct Arguments {
     /// PEM file with additional CA certificates to trust. [environment: HYPERVERGE_CA_FILE]
     #[arg(long, global = true, value_name = "FILE")]
     ca_file: Option<PathBuf>,
+    /// Use this context's session instead of the current one. [environment: HYPERVERGE_CONTEXT]
+    #[arg(long, global = true, value_name = "NAME", alias = "profile")]
+    context: Option<contexts::Name>,
     #[command(subcommand)]
     command: Command,
+    /// The parsed command line, if `--watch` was given.
+    #[arg(skip)]
+    watched: Option<ArgMatches>,
     /// The selected command's examples, which are shown after an error in its arguments.
     #[arg(skip)]
     examples: String,
@@ -63,6 +72,9 @@ enum Command {
     Login(login::Options),
     /// Sign out.
     Logout,
+    /// Switch between installations. Create a context with `login --context NAME`.
+    #[command(subcommand, aliases = ["contexts", "ctx", "profile", "profiles"])]
+    Context(contexts::Command),
     /// Show the signed-in user.
     Whoami(Output),
     /// Show a summary of monitor statuses and open incidents.
@@ -144,7 +156,7 @@ enum Command {
     /// Export monitors, channels and other resources as files for `apply`.
     Export(code::ExportOptions),
     /// Convert an OpenAPI document, a curl command, or monitors from Uptime Kuma, Gatus,
-    /// blackbox_exporter or openstatus into files for `apply`.
+    /// blackbox_exporter or openstatus into files for `apply`. `import FILE` detects the format.
     #[command(subcommand)]
     Import(import::Command),
     /// Print a JSON Schema for editor completion and validation of resource files.
@@ -157,7 +169,7 @@ enum Command {
     /// Sync monitors with Kubernetes, or with Prometheus `file_sd` or `http_sd` targets.
     #[command(subcommand)]
     Discover(discover::Command),
-    /// Report uptime, SLOs, response times and outages for a period, as HTML, CSV or JSON.
+    /// Report uptime, SLOs, response times and outages for a period, as text, HTML, CSV or JSON.
     #[command(aliases = ["reports", "uptime"])]
     Report(commands::ReportOptions),
     /// Replay a monitor's history to see which alerts different settings would have sent.
@@ -179,7 +191,7 @@ enum Command {
 impl Arguments {
     /// Returns the command tree, including synonyms and examples.
     pub(crate) fn definition() -> clap::Command {
-        syntax::decorate(Self::command())
+        syntax::decorate(watch::add_option(Self::command()))
     }
 
     /// Parses the process's arguments. Prints help or a usage error, and exits, if necessary.
@@ -190,6 +202,7 @@ impl Arguments {
             let verb = matches.subcommand().and_then(|(_, noun)| noun.subcommand_name());
             Ok(Self {
                 examples,
+                watched: watch::is_requested(&matches).then(|| matches.clone()),
                 is_create: verb == Some("create"),
                 ..Self::from_arg_matches(&matches)?
             })
@@ -204,7 +217,21 @@ impl Arguments {
             client::trust_ca_file(&file)?;
         }
 
-        self.command.run().await.map_err(|error| {
+        let env_context = std::env::var(CONTEXT_VARIABLE).ok().filter(|name| !name.is_empty());
+        match (self.context, env_context) {
+            (Some(name), _) => contexts::select(name),
+            (None, Some(text)) => contexts::select(text.parse().context(CONTEXT_VARIABLE)?),
+            (None, None) => {}
+        }
+
+        let result = match &self.watched {
+            Some(matches) => {
+                let refresh = async || Command::from_arg_matches(matches)?.run().await.map(drop);
+                watch::repeat(matches, refresh).await.map(|()| ExitCode::SUCCESS)
+            }
+            None => self.command.run().await,
+        };
+        result.map_err(|error| {
             let has_invalid_fields = matches!(
                 error.downcast_ref(),
                 Some(ClientError::Problem { errors, .. }) if !errors.is_empty()
@@ -228,6 +255,7 @@ impl Command {
                 Self::OneHost(options) => crate::one_host::run(options).await,
                 Self::Login(options) => login::run(options).await,
                 Self::Logout => login::logout().await,
+                Self::Context(command) => contexts::run(command).await,
                 Self::Whoami(output) => login::whoami(output).await,
                 Self::Status(options) => status::run(options).await,
                 Self::Check(options) => return check::run(options).await,

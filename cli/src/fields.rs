@@ -1,6 +1,7 @@
 //! Parses `--set FIELD=VALUE` arguments and builds request bodies from them.
 
-use anyhow::{Context, Result};
+use crate::secret_input::{STDIN, read_secret};
+use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::secrets::{MARKER, redact_target};
 use serde_json::{Value, json};
 use url::Url;
@@ -129,6 +130,23 @@ impl Assignment {
     pub(crate) fn new(field: &str, value: Value) -> Self {
         Self { field: field.to_owned(), value }
     }
+
+    /// Replaces the value `-` with standard input, if the field can contain a secret.
+    pub(crate) fn with_stdin(self) -> Result<Self> {
+        let is_in_section = |section: &&str| {
+            self.field
+                .strip_prefix(section)
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        if self.value != STDIN || !SENSITIVE_FIELDS.iter().any(is_in_section) {
+            return Ok(self);
+        }
+
+        let text = read_secret(&format!("{}: ", self.field))?;
+        let secret = text.trim_end_matches(['\r', '\n']);
+        ensure!(!secret.is_empty(), "expected {} on standard input, but it is empty", self.field);
+        Ok(Self { value: json!(secret), ..self })
+    }
 }
 
 pub(crate) fn parse_assignments(pairs: &[String]) -> Result<Vec<Assignment>> {
@@ -136,7 +154,7 @@ pub(crate) fn parse_assignments(pairs: &[String]) -> Result<Vec<Assignment>> {
         let (field, text) = pair
             .split_once('=')
             .with_context(|| format!("invalid value '{pair}' for --set: expected FIELD=VALUE"))?;
-        Ok(Assignment::new(field.trim(), parse_value(field.trim(), text)))
+        Assignment::new(field.trim(), parse_value(field.trim(), text)).with_stdin()
     };
     pairs.iter().map(parse).collect()
 }
@@ -203,6 +221,10 @@ fn parse_value(field: &str, text: &str) -> Value {
     let trimmed = text.trim();
     if matches!(trimmed, "" | "null" | "~") {
         return Value::Null;
+    }
+    // YAML would parse this as a list.
+    if trimmed == STDIN {
+        return json!(STDIN);
     }
     if let Some(inner) = unquote(trimmed) {
         return json!(inner);

@@ -1,12 +1,16 @@
 //! The `hyperverge login`, `logout` and `whoami` commands.
 
 use crate::client::{Client, ClientError, Login, TokenFile};
+use crate::command::CONTEXT_VARIABLE;
+use crate::contexts::{Contexts, Name};
 use crate::environment::{Environment, parse_base_url};
 use crate::print;
+use crate::secret_input::{self, STDIN, prompt_hidden};
 use crate::session::{Output, client};
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, ensure};
 use hyperverge_api_types::Account;
 use hyperverge_control_core::people::Role;
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::io::{IsTerminal, Write};
 use std::path::PathBuf;
@@ -15,7 +19,8 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   hyperverge login https://hyperverge.example.com
-  hyperverge login https://hyperverge.example.com --email you@example.com --password-file password.txt")]
+  hyperverge login https://hyperverge.example.com --email you@example.com --password-file password.txt
+  hyperverge login https://staging.example.com --context staging")]
 pub struct Options {
     /// URL of the control plane, such as `https://hyperverge.example.com`.
     #[arg(value_name = "URL", required_unless_present_any = ["url", "token"])]
@@ -30,9 +35,12 @@ pub struct Options {
     #[arg(long, alias = "with-token", hide = true)]
     token: Option<Option<String>>,
     /// Read the password from the first line of FILE. By default, it is read from
-    /// HYPERVERGE_PASSWORD or a prompt.
+    /// HYPERVERGE_PASSWORD, standard input or a prompt.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
+    /// Read the password from standard input, even if HYPERVERGE_PASSWORD is set.
+    #[arg(long, conflicts_with = "password_file")]
+    password_stdin: bool,
 }
 
 impl Options {
@@ -55,10 +63,13 @@ pub async fn run(options: Options) -> Result<()> {
     }
     let url = options.base_url()?;
     let email = options.email.map_or_else(prompt_email, Ok)?;
-    let password = read_password(options.password_file)?;
+    let stdin = options.password_stdin.then(|| PathBuf::from(STDIN));
+    let password = read_password(options.password_file.or(stdin))?;
     let mut login = Login { email, password, code: None };
-    let file =
-        TokenFile::for_current_user().context("could not find your configuration directory")?;
+    let contexts = Contexts::for_current_user()?;
+    let context = contexts.for_sign_in(&url)?;
+    let file = contexts.file(&context);
+    let replaced_url = file.load().ok().flatten().map(|old| old.url).filter(|old| *old != url);
     let client = Client::new(&url, login.clone())?;
 
     match client.sign_in(&login, &file).await {
@@ -75,6 +86,19 @@ pub async fn run(options: Options) -> Result<()> {
         file.path().display()
     ));
 
+    // A script that sets the variable must not change which installation the user's shell uses.
+    if std::env::var_os(CONTEXT_VARIABLE).is_none_or(|name| name.is_empty()) {
+        contexts.set_current(&context)?;
+        if context != Name::default() {
+            print::line(&format!("The current context is now {context}."));
+        }
+    }
+    if let Some(old_url) = replaced_url {
+        print::stderr_line(&format!(
+            "This replaces your session for {old_url}. To keep several, sign in with --context NAME."
+        ));
+    }
+
     let account = Client::from_token_file(file)?.get::<Account>("me").await;
     if account.is_ok_and(|account| account.must_set_up_second_factor) {
         print::stderr_line(&format!(
@@ -88,23 +112,38 @@ fn requires_two_factor_code(error: &ClientError) -> bool {
     matches!(error, ClientError::Problem { errors, .. } if errors.iter().any(|problem| problem.field == "code"))
 }
 
-/// Signs out and deletes the stored tokens.
+/// Signs out of the current context.
 pub(crate) async fn logout() -> Result<()> {
-    let file =
-        TokenFile::for_current_user().context("could not find your configuration directory")?;
+    let contexts = Contexts::for_current_user()?;
+    let file = contexts.file(&contexts.active()?);
     if file.load()?.is_none() {
         print::line("You are not signed in.");
         return Ok(());
     }
+    sign_out(file).await
+}
 
+/// Ends the session in `file`, and deletes the file.
+pub(crate) async fn sign_out(file: TokenFile) -> Result<()> {
     let client = Environment::read().session_client(file.clone())?;
     // Delete the tokens even if the session has already ended.
     let result = client.post::<Value>("auth/logout", &json!({})).await;
     std::fs::remove_file(file.path()).context("could not delete the saved session")?;
-    print::line("Signed out.");
     match result {
-        Err(error @ ClientError::Unreachable { .. }) => Err(error.into()),
-        _ => Ok(()),
+        Ok(_) | Err(ClientError::Problem { status: StatusCode::UNAUTHORIZED, .. }) => {
+            print::line("Signed out.");
+            Ok(())
+        }
+        Err(error) => {
+            print::stderr_line(
+                "Warning: the saved session was deleted, but the control plane didn't confirm that \
+                 it has ended. You can revoke it in the console's account settings.",
+            );
+            match error {
+                ClientError::Unreachable { .. } => Err(error.into()),
+                _ => Ok(()),
+            }
+        }
     }
 }
 
@@ -139,25 +178,16 @@ fn prompt_email() -> Result<String> {
 }
 
 fn read_password(file: Option<PathBuf>) -> Result<String> {
-    if let Some(path) = file {
-        let text = hyperverge_platform::text::read_file(&path)
-            .with_context(|| format!("could not read {}", path.display()))?;
-        return Ok(text.lines().next().unwrap_or_default().to_owned());
-    }
-    if let Ok(password) = std::env::var("HYPERVERGE_PASSWORD") {
+    if let (None, Ok(password)) = (&file, std::env::var("HYPERVERGE_PASSWORD")) {
         return Ok(password);
     }
-    if !std::io::stdin().is_terminal() {
-        bail!(
-            "cannot prompt for a password without a terminal. Use --password-file or set HYPERVERGE_PASSWORD"
-        );
-    }
-    prompt_hidden("Password: ")
-}
-
-/// Prompts for a line of input on the terminal, with echo disabled.
-pub(crate) fn prompt_hidden(prompt: &str) -> Result<String> {
-    rpassword::prompt_password(prompt).context("could not read from the terminal")
+    let password =
+        secret_input::read_password(&file.unwrap_or_else(|| STDIN.into()), "Password: ")?;
+    ensure!(
+        !password.is_empty(),
+        "no password was given. Pipe it to standard input, use --password-file, or set HYPERVERGE_PASSWORD"
+    );
+    Ok(password)
 }
 
 #[cfg(test)]

@@ -1,15 +1,14 @@
 //! Traceroute output for `hyperverge monitors trace` and `hyperverge incidents show`.
 
+use crate::client::Client;
 use crate::print::{self, display_or_empty};
-use crate::session::{Output, client, resolve_monitor_id};
+use crate::session::Output;
 use anyhow::Result;
 use hyperverge_api_types::{Hop, Paths, RegionPath};
 use serde_json::json;
 
-pub(crate) async fn trace(monitor: &str, output: Output) -> Result<()> {
-    let client = client()?;
-    let path = format!("monitors/{}/trace", resolve_monitor_id(&client, monitor).await?);
-    let response = client.post(&path, &json!({})).await?;
+pub(crate) async fn trace(client: &Client, id: &str, output: Output) -> Result<()> {
+    let response = client.post(&format!("monitors/{id}/trace"), &json!({})).await?;
     output.print(&response, |paths: &Paths| paths.items.iter().for_each(print_path))
 }
 

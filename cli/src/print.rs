@@ -10,17 +10,21 @@ use std::fmt::Display;
 use std::io::{self, ErrorKind, Write};
 use std::process::ExitCode;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(crate) use crate::table::table;
 
 /// The first error from writing to standard output. Commands keep running after a write error, so
 /// that their exit code still reflects their result.
 static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
+static IS_CLEAR_PENDING: AtomicBool = AtomicBool::new(false);
+const CLEAR_SCREEN: &str = "\u{1b}[2J\u{1b}[H";
 
 /// Prints `text` without sanitising it or appending a newline.
 pub(crate) fn raw(text: &str) {
+    let prefix = if IS_CLEAR_PENDING.swap(false, Ordering::Relaxed) { CLEAR_SCREEN } else { "" };
     let mut out = io::stdout().lock();
-    if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+    if let Err(error) = write!(out, "{prefix}{text}").and_then(|()| out.flush()) {
         OUTPUT_ERROR.set(error).ok();
     }
 }
@@ -58,9 +62,9 @@ pub(crate) fn coloured(text: &str, rest: &str, colour: Option<&str>) {
     raw(&format!("{}\n", format!("{text}  {rest}").trim_end()));
 }
 
-/// Clears the terminal.
-pub(crate) fn clear() {
-    raw("\u{1b}[2J\u{1b}[H");
+/// Clears the terminal once there is something new to show, which avoids flicker.
+pub(crate) fn clear_before_next_output() {
+    IS_CLEAR_PENDING.store(true, Ordering::Relaxed);
 }
 
 /// Prints multi-line text, removing control characters other than newlines and tabs.

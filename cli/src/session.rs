@@ -1,6 +1,7 @@
 //! Helpers shared by commands: the signed-in client, output options and argument parsing.
 
-use crate::client::{Client, ClientError, Monitor, Page, Paginator, TokenFile};
+use crate::client::{Client, ClientError, Monitor, Page, Paginator};
+use crate::contexts::{self, Contexts};
 use crate::environment::Environment;
 use crate::print::BIDI_CONTROLS;
 use anyhow::{Context, Result};
@@ -122,15 +123,15 @@ pub(crate) fn to_yaml(value: &Value) -> String {
 }
 
 /// Returns a client that uses the API token from the environment, falling back to the stored
-/// session.
+/// session. A context that the user selects explicitly takes precedence over the token.
 pub(crate) fn client() -> Result<Client> {
     let environment = Environment::read();
-    match environment.token_client()? {
-        Some(client) => Ok(client),
-        None => environment.session_client(
-            TokenFile::for_current_user().context("could not find your saved session")?,
-        ),
+    if contexts::selected().is_none()
+        && let Some(client) = environment.token_client()?
+    {
+        return Ok(client);
     }
+    environment.session_client(Contexts::for_current_user()?.active_file()?)
 }
 
 /// Returns the ID of the existing monitor with this name or ID.

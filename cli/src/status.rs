@@ -1,26 +1,27 @@
 //! The `hyperverge status` command, which summarises monitor states and open incidents.
 
+use crate::client::Monitor;
 use crate::incidents::causes::{self, CauseRow};
 use crate::print::{self, row};
-use crate::session::{Output, client, decode_response};
+use crate::resource::LabelFilter;
+use crate::session::{Output, client, decode_response, with_query};
 use crate::times;
 use anyhow::Result;
 use hyperverge_api_types::{BoardCounts, ChannelCoverage};
+use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::format_elapsed;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::time::Duration;
 
-const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_ROWS: usize = 50;
 
 /// Arguments for `hyperverge status`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// Refresh every 2 seconds, until you press Ctrl-C.
-    #[arg(short, long)]
-    watch: bool,
+    /// Select monitors by label, such as team=payments. If repeated, all must match.
+    #[arg(short, long, alias = "selector", value_name = "NAME=VALUE")]
+    label: Vec<String>,
     /// List each incident separately, instead of one row per cause.
     #[arg(long, alias = "all")]
     expand: bool,
@@ -37,49 +38,64 @@ struct RawCounts {
 
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    loop {
-        let dashboard: Value = match client.get("board/page?limit=1").await {
-            Ok(page) => page,
-            // Older control planes only have the unpaginated endpoint.
-            Err(_) => client.get("board").await?,
-        };
-        let collapse = options.output.is_table() && !options.expand;
-        let (incidents, is_collapsed) =
-            causes::fetch(&client, "incidents?state=unresolved", MAX_ROWS, collapse).await?;
-        // Ignore errors, because older control planes don't have the coverage endpoint.
-        let coverage: Option<ChannelCoverage> = client.get("channels/coverage").await.ok();
-
-        if options.watch {
-            print::clear();
-        }
-        let RawCounts { counts, behind_seconds } = decode_response(&dashboard)?;
-        let document = json!({
-            "counts": counts, "incidents": incidents.items, "coverage": coverage,
-            "behind_seconds": behind_seconds,
-        });
-        if !options.output.print_if_structured(&document) {
-            let has_more = incidents.next_cursor.is_some();
-            let incidents = causes::to_rows(&incidents.items, is_collapsed)?;
-            print_status(&decode_response(&counts)?, &incidents);
-            if has_more {
-                print::line("To see more, run `hyperverge incidents list --open --limit 200`.");
-            }
-            if let Some(seconds) = behind_seconds {
-                let delay = format_elapsed(TimeDelta::from_secs(seconds));
-                print::line(&format!(
-                    "Warning: results are delayed by {delay}, so this may be out of date."
-                ));
-            }
-            if let Some(warning) = coverage.and_then(|coverage| coverage.warning) {
-                print::line(&format!("Warning: {warning}"));
-            }
-        }
-
-        if !options.watch || print::is_closed() {
-            return Ok(());
-        }
-        tokio::time::sleep(REFRESH_INTERVAL).await;
+    let labels = LabelFilter::parse(&options.label)?;
+    let dashboard: Value = match client.get("board/page?limit=1").await {
+        Ok(page) => page,
+        // Older control planes only have the unpaginated endpoint.
+        Err(_) => client.get("board").await?,
+    };
+    let RawCounts { mut counts, behind_seconds } = decode_response(&dashboard)?;
+    if !labels.is_empty() {
+        let monitors: Vec<Monitor> =
+            decode_response(&labels.fetch_matching(&client).await?.into())?;
+        counts = json!(count_statuses(&monitors));
     }
+
+    let collapse = options.output.is_table() && !options.expand;
+    let filters = [("state", Some("unresolved".to_owned())), labels.query_parameter()];
+    let (incidents, is_collapsed) =
+        causes::fetch(&client, &with_query("incidents", filters), MAX_ROWS, collapse).await?;
+    // Ignore errors, because older control planes don't have the coverage endpoint.
+    let coverage: Option<ChannelCoverage> = client.get("channels/coverage").await.ok();
+
+    let document = json!({
+        "counts": counts, "incidents": incidents.items, "coverage": coverage,
+        "behind_seconds": behind_seconds,
+    });
+    if !options.output.print_if_structured(&document) {
+        print_status(&decode_response(&counts)?, &causes::to_rows(&incidents.items, is_collapsed)?);
+        if let Some(seconds) = behind_seconds {
+            let delay = format_elapsed(TimeDelta::from_secs(seconds));
+            print::line(&format!(
+                "Warning: results are delayed by {delay}, so this may be out of date."
+            ));
+        }
+        if let Some(warning) = coverage.and_then(|coverage| coverage.warning) {
+            print::line(&format!("Warning: {warning}"));
+        }
+    }
+    if incidents.next_cursor.is_some() {
+        let print_line = if options.output.is_table() { print::line } else { print::stderr_line };
+        print_line("To see more incidents, run `hyperverge incidents list --open --limit 1000`.");
+    }
+    Ok(())
+}
+
+fn count_statuses(monitors: &[Monitor]) -> BoardCounts {
+    let mut counts = BoardCounts::default();
+    for Monitor { spec, state, .. } in monitors {
+        *match state.verdict.known() {
+            _ if !spec.enabled => &mut counts.disabled,
+            Some(Verdict::Up) => &mut counts.up,
+            Some(Verdict::Degraded) => &mut counts.degraded,
+            Some(Verdict::Down) => &mut counts.down,
+            _ => &mut counts.unknown,
+        } += 1;
+        if spec.enabled && state.failing_unconfirmed {
+            counts.failing_unconfirmed += 1;
+        }
+    }
+    counts
 }
 
 fn describe_counts(counts: &BoardCounts) -> String {

@@ -38,7 +38,7 @@ impl<'a> Paginator<'a> {
     pub(crate) async fn fetch_up_to(mut self, limit: usize) -> Result<Page<Value>, ClientError> {
         let mut items = Vec::new();
         while let Some(page) =
-            self.next_page_with_limit::<Page<Value>, _>(limit - items.len()).await?
+            self.next_page_with_limit::<Page<Value>, _>(PAGE_SIZE.min(limit - items.len())).await?
         {
             items.extend(page);
             if items.len() >= limit {
@@ -55,6 +55,13 @@ impl<'a> Paginator<'a> {
     where
         L: DeserializeOwned + Into<Page<T>>,
     {
+        if self.remaining_pages == 0 && self.cursor.is_some() {
+            return Err(ClientError::UnexpectedResponse {
+                method: reqwest::Method::GET,
+                path: self.path.to_owned(),
+                detail: format!("the list has more than {MAX_PAGES} pages; add a filter"),
+            });
+        }
         if self.remaining_pages == 0 {
             return Ok(None);
         }

@@ -87,6 +87,15 @@ impl TokenFile {
         std::fs::rename(&temp_path, &self.path)
     }
 
+    /// Moves the session to another file.
+    pub(crate) fn move_to(&self, destination: &Self) -> io::Result<()> {
+        let _lock = self.lock()?;
+        if let Some(dir) = destination.path.parent() {
+            create_private_dir(dir)?;
+        }
+        std::fs::rename(&self.path, &destination.path)
+    }
+
     /// Takes an exclusive lock, which is held until the returned file is dropped.
     pub(super) fn lock(&self) -> io::Result<File> {
         let file = open_private(&self.path.with_extension("lock"))?;

@@ -2,7 +2,7 @@
 
 use super::read::Resource;
 use crate::print::{self, format_value};
-use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult, OpenEnum};
+use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult};
 use serde_json::Value;
 use std::io::IsTerminal;
 
@@ -103,17 +103,17 @@ fn count_action(result: &ApplyResult, action: ApplyAction) -> usize {
     result.items.iter().filter(|item| item.action.is(action)).count()
 }
 
-/// Summarises the changes, for example as `2 created, 1 changed`.
+/// Summarises the changes, for example as `2 created, 1 changed`, or as `2 to create, 1 to change`
+/// if they haven't been applied.
 pub(super) fn summarise(result: &ApplyResult) -> String {
-    let counts = ACTION_STYLES
-        .iter()
-        .map(|(action, _, _)| (count_action(result, *action), OpenEnum::Known(action)));
-    counts
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, action)| match action {
-            OpenEnum::Known(ApplyAction::Ended) => format!("{count} deleted"),
-            _ => format!("{count} {action}"),
-        })
-        .collect::<Vec<_>>()
-        .join(", ")
+    let wordings = [
+        (ApplyAction::Created, "created", "to create"),
+        (ApplyAction::Changed, "changed", "to change"),
+        (ApplyAction::Ended, "deleted", "to delete"),
+    ];
+    let describe = |(action, done, planned)| {
+        let count = count_action(result, action);
+        (count > 0).then(|| format!("{count} {}", if result.applied { done } else { planned }))
+    };
+    wordings.into_iter().filter_map(describe).collect::<Vec<_>>().join(", ")
 }

@@ -5,6 +5,7 @@ use super::kind::{Kind, rename_field};
 use super::rules::NewStatusPage;
 use crate::client::{Client, ClientError, Paginator};
 use crate::print;
+use crate::resource::LabelFilter;
 use crate::session::{client, to_yaml, with_query};
 use anyhow::{Context, Result};
 use hyperverge_api_types::{NewChannel, NewMaintenanceWindow, NewNamedSecret};
@@ -34,6 +35,9 @@ pub struct Options {
     /// Only export the resources of these comma-separated teams.
     #[arg(long)]
     team: Option<String>,
+    /// Only export the monitors with this label, such as team=payments. If repeated, all must match.
+    #[arg(short, long, alias = "selector", value_name = "NAME=VALUE")]
+    label: Vec<String>,
     /// Accepted out of habit from other commands. Exports are always YAML.
     #[arg(short = 'o', long = "output", alias = "format", value_name = "FORMAT", value_parser = ["yaml"], hide = true)]
     _format: Option<String>,
@@ -41,7 +45,8 @@ pub struct Options {
 
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    for kind in Kind::ALL {
+    let labels = LabelFilter::parse(&options.label)?;
+    for kind in Kind::ALL.into_iter().filter(|kind| labels.is_empty() || *kind == Kind::Monitor) {
         let mut items = match &options.team {
             Some(team) => {
                 let path = with_query(kind.api_path(), [("team", Some(team.clone()))]);
@@ -50,6 +55,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
             None => fetch_resources(&client, kind).await?,
         };
         items.retain(|item| kind != Kind::MaintenanceWindow || item["state"] != "expired");
+        items.retain(|item| labels.matches(item));
         items.sort_by(|a, b| a["name"].as_str().cmp(&b["name"].as_str()));
         match &options.output_dir {
             Some(dir) => write_files(&dir.join(kind.api_path()), kind, items)?,
@@ -122,8 +128,8 @@ fn existing_export_files(dir: &Path) -> BTreeSet<PathBuf> {
     yaml.filter(|file| !defaults::FILE_NAMES.iter().any(|name| file.ends_with(name))).collect()
 }
 
-/// Converts an API resource to YAML, preserving unknown fields and `__redacted__` markers.
-pub(super) fn to_yaml_document(kind: Kind, mut item: Value) -> String {
+/// Removes an API resource's read-only fields and default values.
+pub(crate) fn minimal_settings(kind: Kind, mut item: Value) -> Value {
     if let Some(fields) = item.as_object_mut() {
         fields.retain(|name, value| !kind.is_read_only(name) && !value.is_null());
     }
@@ -137,7 +143,12 @@ pub(super) fn to_yaml_document(kind: Kind, mut item: Value) -> String {
         Kind::Objective => remove_defaults(&mut item, normalise::<ObjectiveSpec>),
         Kind::ReportSchedule => remove_defaults(&mut item, normalise::<ScheduleSpec>),
     }
+    item
+}
 
+/// Converts an API resource to YAML, preserving unknown fields and `__redacted__` markers.
+pub(super) fn to_yaml_document(kind: Kind, item: Value) -> String {
+    let mut item = minimal_settings(kind, item);
     escape(&mut item);
     rename_field(&mut item, "kind", "type");
     item["kind"] = kind.name().into();

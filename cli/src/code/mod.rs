@@ -28,7 +28,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 pub use export::Options as ExportOptions;
-pub(crate) use export::run as export;
+pub(crate) use export::{minimal_settings, run as export};
 pub(crate) use schema::run as schema;
 pub use sources::Command as SourcesCommand;
 pub use validate::Options as ValidateOptions;
@@ -51,6 +51,7 @@ struct PlanArgs {
     #[command(flatten)]
     paths: PathArgs,
     /// Name of the source that manages these resources. Defaults to the name of the Git repository.
+    /// Without either, the resources aren't managed as code.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
     /// Also delete resources from the same source that are no longer in the files.
@@ -91,7 +92,13 @@ pub struct ApplyOptions {
 }
 
 /// Prints the changes that `apply` would make.
-pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Result<ExitCode> {
+pub(crate) async fn diff(DiffOptions { mut files, allow_unset }: DiffOptions) -> Result<ExitCode> {
+    // Without a source, compare the settings regardless of which source manages each resource.
+    files.take_over |= source::name(&files).is_none();
+    preview(files, allow_unset).await
+}
+
+async fn preview(files: PlanArgs, allow_unset: bool) -> Result<ExitCode> {
     let (plan, outcome) = if allow_unset {
         unset::compare(&client()?, &files).await?
     } else {
@@ -110,7 +117,7 @@ pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Res
 /// Applies the files, first showing the changes and asking for confirmation unless `--yes` is set.
 pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) -> Result<ExitCode> {
     if dry_run {
-        return diff(DiffOptions { files, allow_unset: false }).await;
+        return preview(files, false).await;
     }
 
     let plan = Plan::new(&files, read::load_resources(&files.paths.file)?)?;
@@ -125,6 +132,12 @@ pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) ->
     }
     if files.output.is_table() && !outcome.result.items.is_empty() {
         print::line(&format!("Apply complete: {}.", diff::summarise(&outcome.result)));
+    }
+    if !plan.is_managed {
+        print::stderr_line(
+            "These files aren't in a Git repository, so their resources aren't managed as code. To \
+             manage them, add --source NAME.",
+        );
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -5,7 +5,7 @@ use super::{PlanArgs, diff, rules, source};
 use crate::client::{Client, ClientError};
 use crate::session::{Output, decode_response, validation_error};
 use crate::teams;
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult};
 use hyperverge_control_core::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
@@ -13,11 +13,16 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
+/// The API requires a source name even if it isn't stored. Control planes before 0.6.0 do store it.
+const UNMANAGED_SOURCE: &str = "local-files";
+
 /// A set of resources and the options for applying them.
 pub(super) struct Plan {
     pub(super) resources: Vec<Resource>,
     /// The request options. The `resources` field is left empty until the request is sent.
     options: ApplyRequest,
+    /// Whether the resources are assigned to a source.
+    pub(super) is_managed: bool,
 }
 
 /// The response to an apply request. The control plane computes the diff, because only it can
@@ -30,13 +35,19 @@ pub(super) struct ApplyOutcome {
 impl Plan {
     pub(super) fn new(files: &PlanArgs, resources: Vec<Resource>) -> Result<Self> {
         let paths = &files.paths.file;
+        let source = source::name(files);
+        let is_managed = source.is_some();
         if files.prune {
+            ensure!(
+                is_managed,
+                "these files are not in a Git repository, so --prune needs --source NAME"
+            );
             read::reject_empty_files(paths)?;
         }
         resources.iter().for_each(rules::print_warnings);
 
         let options = ApplyRequest {
-            source: files.source.clone().map_or_else(|| source::default_name(paths), Ok)?,
+            source: source.unwrap_or_else(|| UNMANAGED_SOURCE.to_owned()),
             resources: Vec::new(),
             prune: files.prune,
             dry_run: true,
@@ -48,7 +59,7 @@ impl Plan {
             // The stored resources can include a webhook's secret, which must stay out of CI logs.
             return_resources: files.strict.then_some(false),
         };
-        Ok(Self { resources, options })
+        Ok(Self { resources, options, is_managed })
     }
 
     pub(super) async fn dry_run(&self, client: &Client) -> Result<ApplyOutcome> {
@@ -64,7 +75,8 @@ impl Plan {
             Vec::from_iter(self.resources.iter().map(|resource| resource.fields.clone()));
         teams::fill_resources(client, &self.options.source, &mut resources).await?;
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
-        let response = match client.post("apply", &request).await {
+        let path = if self.is_managed { "apply" } else { "apply?managed=false" };
+        let response = match client.post(path, &request).await {
             Err(error) if error.rejects_field("strict") => {
                 bail!("this control plane doesn't support --strict; upgrade it, or omit the option")
             }
@@ -82,7 +94,7 @@ impl Plan {
                     repository: None,
                     ..request
                 };
-                client.post("apply", &request).await?
+                client.post(path, &request).await?
             }
             result => result?,
         };

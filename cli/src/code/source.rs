@@ -1,8 +1,8 @@
 //! Finds the Git repository that contains the resource files. The repository's name is the default
 //! source name.
 
+use super::PlanArgs;
 use super::remote::Remote;
-use anyhow::{Context, Result};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -11,15 +11,17 @@ const MAX_PATHS: usize = 100;
 /// Maximum combined length of the paths in an apply request.
 const MAX_TOTAL_PATH_BYTES: usize = 8_192;
 
-pub(super) fn default_name(paths: &[PathBuf]) -> Result<String> {
-    let name = first_repository(paths).and_then(|root| {
+/// Returns the name of the source that manages the files, if there is one.
+pub(super) fn name(files: &PlanArgs) -> Option<String> {
+    files.source.clone().or_else(|| default_name(&files.paths.file))
+}
+
+fn default_name(paths: &[PathBuf]) -> Option<String> {
+    first_repository(paths).and_then(|root| {
         let remote =
             Remote::from_repository(&root).and_then(|remote| remote.name().map(str::to_owned));
         remote.or_else(|| Some(root.file_name()?.to_string_lossy().into_owned()))
-    });
-    name.context(
-        "these files are not in a Git repository; specify a source name with --source NAME",
-    )
+    })
 }
 
 /// Returns the remote's path, which distinguishes repositories that have the same name.

@@ -1,6 +1,6 @@
 //! The `hyperverge audit-log` commands.
 
-use super::limit::LimitArgs;
+use super::limit::{LimitArgs, note_if_truncated};
 use crate::client::Page;
 use crate::print::{self, row};
 use crate::session::{Output, client, with_query};
@@ -9,6 +9,7 @@ use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_control_core::audit::Changes;
 use serde::Deserialize;
+use serde_json::json;
 
 /// Commands for the audit log.
 #[derive(Debug, Subcommand)]
@@ -78,10 +79,13 @@ impl AuditLogCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let client = client()?;
         match self {
-            Self::List { filter, limit, output } => output.print(
-                &limit.fetch(&client, &filter.into_request_path("audit-log", None)).await?,
-                print_table,
-            ),
+            Self::List { filter, limit, output } => {
+                let page =
+                    limit.fetch(&client, &filter.into_request_path("audit-log", None)).await?;
+                output.print(&json!({ "items": page.items }), print_table)?;
+                note_if_truncated(&page);
+                Ok(())
+            }
             Self::Export { filter, format } => {
                 let text = client
                     .get_text(&filter.into_request_path("audit-log/export", Some(format)))

@@ -2,8 +2,8 @@
 
 use crate::check::exit_code;
 use crate::client::Client;
-use crate::commands::fallback;
 use crate::commands::flags::{NAME, SOURCE_FILTER, TIME_ZONE};
+use crate::commands::{fallback, smtp};
 use crate::fields;
 use crate::print::{self, display_or_empty, row};
 use crate::resource::{
@@ -30,7 +30,9 @@ const FLAGS: &[Flag] = &[
     .required()
     .only_for(Verb::Create)
     .aliases(&["kind"]),
-    Flag::new("url", "URL", "Webhook URL").field("config.url").aliases(&["webhook-url", "webhook"]),
+    Flag::new("url", "URL", "Webhook URL, or `-` to read it from standard input")
+        .field("config.url")
+        .aliases(&["webhook-url", "webhook"]),
     Flag::list("to", "RECIPIENT", "Email addresses or phone numbers")
         .field("config.to")
         .aliases(&["email", "address", "recipient", "recipients"]),
@@ -40,16 +42,16 @@ const FLAGS: &[Flag] = &[
     Flag::new("remove-recipient", "RECIPIENT", "Remove a recipient")
         .removes_from("config.to")
         .aliases(&["remove-to"]),
-    Flag::new("token", "TOKEN", "Bot or API token, or a reference such as {{secret.NAME}}")
+    Flag::new("token", "TOKEN", "Bot or API token, a reference such as {{secret.NAME}}, or `-`")
         .field("config.token")
         .aliases(&["bot-token"]),
     Flag::new("channel", "CHANNEL", "Slack channel to post in, when using a bot token")
         .field("config.channel"),
     Flag::new("chat-id", "ID", "Telegram chat ID").field("config.chat_id"),
-    Flag::new("routing-key", "KEY", "PagerDuty integration key")
+    Flag::new("routing-key", "KEY", "PagerDuty integration key, or `-`")
         .field("config.routing_key")
         .aliases(&["integration-key"]),
-    Flag::new("api-key", "KEY", "Opsgenie or Twilio API key").field("config.api_key"),
+    Flag::new("api-key", "KEY", "Opsgenie or Twilio API key, or `-`").field("config.api_key"),
     Flag::switch("default", true, "Use for monitors that don't specify their own channels"),
     Flag::switch("no-default", false, "Only use for monitors and routes that specify this channel")
         .field("default")
@@ -139,8 +141,11 @@ impl Resource for Channel {
         Ok(())
     }
 
-    async fn print_created(_client: &Client, response: &Value) -> Result<()> {
+    async fn print_created(client: &Client, response: &Value) -> Result<()> {
         print_saved(&decode_and_warn(response)?);
+        if response["kind"] == "email" {
+            smtp::warn_if_missing(client).await;
+        }
         Ok(())
     }
 

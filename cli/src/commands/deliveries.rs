@@ -1,6 +1,6 @@
 //! The `hyperverge deliveries` commands.
 
-use super::limit::LimitArgs;
+use super::limit::{LimitArgs, note_if_truncated};
 use crate::client::{Page, Paginator};
 use crate::print::{self, display_or_empty, row};
 use crate::resource::Resource;
@@ -10,6 +10,7 @@ use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::Channel;
 use serde::Deserialize;
+use serde_json::json;
 
 /// Commands for deliveries.
 #[derive(Debug, Subcommand)]
@@ -58,8 +59,10 @@ impl DeliveriesCommand {
         };
 
         let filters = [("channel", channel), ("state", state), ("since", since)];
-        let response = limit.fetch(&client, &with_query("deliveries", filters)).await?;
+        let fetched = limit.fetch(&client, &with_query("deliveries", filters)).await?;
+        let response = json!({ "items": fetched.items });
         if output.print_if_structured(&response) {
+            note_if_truncated(&fetched);
             return Ok(());
         }
 
@@ -75,6 +78,7 @@ impl DeliveriesCommand {
         };
         let page: Page<Delivery> = decode_response(&response)?;
         print::table(COLUMNS, &page.items.iter().map(row).collect::<Vec<_>>());
+        note_if_truncated(&fetched);
         Ok(())
     }
 }

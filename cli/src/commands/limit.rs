@@ -1,8 +1,9 @@
 //! The `--limit` option for lists that grow without bound.
 
 use crate::client::{Client, Page, Paginator};
+use crate::print;
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// Maximum value of `--limit`.
 const MAX_LIMIT: i64 = 10_000;
@@ -17,16 +18,17 @@ pub(crate) struct LimitArgs {
 
 impl LimitArgs {
     /// Fetches up to `limit` items from the list at `path`, and returns them as a single page.
-    pub(super) async fn fetch(self, client: &Client, path: &str) -> Result<Value> {
-        let mut pages = Paginator::new(client, path);
-        let mut items = Vec::new();
-        let limit = usize::from(self.limit);
-        while items.len() < limit
-            && let Some(page) = pages.next_page::<Page<Value>, Value>().await?
-        {
-            items.extend(page);
-        }
-        items.truncate(limit);
-        Ok(json!({ "items": items }))
+    pub(crate) async fn fetch(self, client: &Client, path: &str) -> Result<Page<Value>> {
+        Ok(Paginator::new(client, path).fetch_up_to(self.limit.into()).await?)
+    }
+}
+
+/// Tells the user if `page` isn't the whole list. Standard error keeps this out of scripts' input.
+pub(crate) fn note_if_truncated(page: &Page<Value>) {
+    if page.next_cursor.is_some() {
+        print::stderr_line(&format!(
+            "Showing only the first {}. To see more, add a filter or a higher --limit.",
+            page.items.len()
+        ));
     }
 }

@@ -3,16 +3,14 @@
 use super::status_posts::api_state;
 use crate::fields;
 use crate::resource::{Flag, Format, Verb, parse};
+use crate::secret_input;
 use crate::session::{not_found, validation_error};
 use anyhow::{Context, Result};
 use hyperverge_control_core::status_page::logo;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::{Value, json};
-use std::io::{IsTerminal, Read};
+use std::io::Read;
 use std::path::Path;
-
-/// Maximum number of bytes to read from a password file.
-const MAX_PASSWORD_FILE_BYTES: u64 = 4_096;
 
 pub(super) const FLAGS: &[Flag] = &[
     Flag::new("name", "NAME", "Name to use in the page's URL")
@@ -212,21 +210,8 @@ pub(super) fn describe_replaced_components(patch: &Value, current: &Value) -> Op
     ))
 }
 
-/// Reads a password from the first line of a file. `-` reads standard input, with echo disabled if
-/// it is a terminal.
 pub(super) fn read_password(path: &Path) -> Result<String> {
-    let text = match path.to_str() {
-        Some("-") if std::io::stdin().is_terminal() => {
-            return crate::login::prompt_hidden("Status page password: ");
-        }
-        Some("-") => {
-            hyperverge_platform::text::read(std::io::stdin().take(MAX_PASSWORD_FILE_BYTES))
-        }
-        _ => std::fs::File::open(path)
-            .and_then(|file| hyperverge_platform::text::read(file.take(MAX_PASSWORD_FILE_BYTES))),
-    };
-    let text = text.with_context(|| format!("could not read {}", path.display()))?;
-    Ok(text.lines().next().unwrap_or_default().to_owned())
+    secret_input::read_password(path, "Status page password: ")
 }
 
 fn read_logo(_flag: &str, path: &str) -> Result<Value> {

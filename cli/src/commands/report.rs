@@ -1,10 +1,12 @@
 //! The `hyperverge report` command.
 
+use super::report_summary;
 use crate::client::web_page;
 use crate::resource::parse::normalise_selector;
-use crate::session::{client, with_query};
+use crate::session::{client, decode_response, with_query};
 use crate::{print, times};
 use anyhow::Result;
+use std::io::IsTerminal;
 
 /// Arguments for `hyperverge report`.
 #[derive(Debug, clap::Args)]
@@ -39,9 +41,9 @@ pub(crate) struct ReportOptions {
     /// Omit targets and internal names, so that the report can be shared with customers.
     #[arg(long)]
     public: bool,
-    /// Output format: html, csv or json.
-    #[arg(short = 'o', long, alias = "output", default_value = "html")]
-    format: String,
+    /// Output format: html, csv, json or text. Defaults to text in a terminal, and otherwise to html.
+    #[arg(short = 'o', long, alias = "output")]
+    format: Option<String>,
     /// Table to output as CSV: monitors, labels, regions, objectives, outages or corrections.
     #[arg(long)]
     table: Option<String>,
@@ -50,7 +52,11 @@ pub(crate) struct ReportOptions {
 impl ReportOptions {
     pub(crate) async fn run(self) -> Result<()> {
         let join_non_empty = |items: Vec<String>| (!items.is_empty()).then(|| items.join(","));
-        let is_data = matches!(self.format.as_str(), "csv" | "json");
+        let default_format = if std::io::stdout().is_terminal() { "text" } else { "html" };
+        let format = self.format.as_deref().unwrap_or(default_format).to_lowercase();
+        let is_summary = matches!(format.as_str(), "text" | "table");
+        let format = if is_summary { "json".to_owned() } else { format };
+        let is_data = matches!(format.as_str(), "csv" | "json");
         let parameters = [
             ("month", self.month),
             ("from", self.from),
@@ -61,14 +67,18 @@ impl ReportOptions {
             ("group_by", self.group_by),
             ("title", self.title),
             ("public", Some(self.public.to_string())),
-            ("format", Some(self.format)),
+            ("format", Some(format)),
             ("table", self.table),
         ];
         let report = client()?.get_text(&with_query("reports", parameters)).await?;
         if is_data && let Some(page) = web_page::describe(report.as_bytes()) {
             anyhow::bail!("received {page}");
         }
-        print::text(&report);
+        if is_summary {
+            report_summary::print(&decode_response(&serde_json::from_str(&report)?)?);
+        } else {
+            print::text(&report);
+        }
         Ok(())
     }
 }

@@ -4,14 +4,13 @@ use crate::client::Client;
 use crate::commands::flags::{NAME, SOURCE_FILTER};
 use crate::print::{self, display_or_empty, row};
 use crate::resource::{Definition, Flag, Format, Resource, ResourceArg, StandardVerbs, Verb};
+use crate::secret_input::read_secret;
 use crate::session::{client, decode_and_warn, decode_response};
 use crate::teams;
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::Secret;
-use hyperverge_control_core::secrets::named::MAX_VALUE_BYTES;
 use serde_json::{Value, json};
-use std::io::{IsTerminal, Read};
 
 const FLAGS: &[Flag] = &[
     NAME.only_for(Verb::Create),
@@ -147,23 +146,4 @@ fn print_secret(secret: &Secret) {
         print::line("");
         print::line(&format!("Team: {team}"));
     }
-}
-
-/// Reads a secret from standard input, prompting for it on a terminal.
-pub(super) fn read_secret(prompt: &str) -> Result<String> {
-    let stdin = std::io::stdin();
-    let value = if stdin.is_terminal() {
-        crate::login::prompt_hidden(prompt)?
-    } else {
-        // Read beyond the limit, even in UTF-16, so that the control plane rejects an oversized value.
-        hyperverge_platform::text::read(stdin.take(4 * MAX_VALUE_BYTES as u64))
-            .context("could not read the secret from standard input")?
-    };
-
-    // The value is never shown again, so a copied space would be hard to find later.
-    let line = value.trim_end_matches(['\r', '\n']);
-    if line.trim() != line {
-        print::stderr_line("Warning: the value starts or ends with whitespace, which is kept.");
-    }
-    Ok(value)
 }

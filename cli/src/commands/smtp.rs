@@ -1,11 +1,12 @@
 //! The `hyperverge smtp` commands.
 
-use super::secrets::read_secret;
 use crate::check::exit_code;
+use crate::client::Client;
 use crate::print::{self, display_or_empty, row};
+use crate::secret_input::{read_password, read_secret};
 use crate::session::{Output, client, decode_response};
 use crate::syntax::UsageError;
-use anyhow::{Context, Result};
+use anyhow::Result;
 use hyperverge_api_types::{
     ChannelTestResult, SmtpSettings, SmtpSettingsChange, SmtpSource, SmtpTest,
 };
@@ -14,6 +15,18 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 const PATH: &str = "organisation/smtp";
+const PASSWORD_PROMPT: &str = "SMTP password: ";
+
+/// Explains how to set up an SMTP server if there is none. Only admins can find that out.
+pub(super) async fn warn_if_missing(client: &Client) {
+    let settings = client.get::<SmtpSettings>(PATH).await;
+    if settings.is_ok_and(|settings| settings.source.is(SmtpSource::Default)) {
+        print::stderr_line(
+            "warning: no SMTP server is set up, so email is only delivered if the control plane's \
+             host runs a mail server. To set one up, run: hyperverge smtp set --host HOST --from EMAIL",
+        );
+    }
+}
 
 /// Commands for your organisation's SMTP server.
 #[derive(Debug, clap::Subcommand)]
@@ -53,6 +66,9 @@ pub(crate) struct SetOptions {
     /// Read the password from the first line of FILE instead.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
+    /// Read a new password from standard input, even if the username is unchanged.
+    #[arg(long, conflicts_with = "password_file")]
+    password_stdin: bool,
     /// The sender's address, optionally with a name.
     #[arg(long, value_name = "EMAIL")]
     from: Option<String>,
@@ -96,9 +112,10 @@ impl SetOptions {
         let username = self.username.or(saved.username).filter(|username| !username.is_empty());
 
         let password = match self.password_file {
-            Some(path) => hyperverge_platform::text::read_file(&path)
-                .with_context(|| format!("could not read {}", path.display()))?,
-            None if is_new_login && username.is_some() => read_secret("SMTP password: ")?,
+            Some(path) => read_password(&path, PASSWORD_PROMPT)?,
+            None if self.password_stdin || (is_new_login && username.is_some()) => {
+                read_secret(PASSWORD_PROMPT)?
+            }
             None => String::new(),
         };
         let new_port = self.port.filter(|port| Some(*port) != saved.port);

@@ -3,7 +3,7 @@
 //!
 //! | Step | Modules |
 //! |---|---|
-//! | Read a document and the files it references | `source` |
+//! | Read a document and the files it references | `detect`, `source` |
 //! | Restore the options of the previous import into the directory | `state`, `identity` |
 //! | Apply API changes while preserving manual edits | `update`, `merge`, `safeguards`, `text` |
 //! | Find moved files, and replace the files of other formats | `locate`, `overwrite` |
@@ -12,6 +12,7 @@
 
 mod command;
 mod credentials;
+mod detect;
 mod identity;
 mod locate;
 mod merge;
@@ -35,6 +36,7 @@ use serde::de::DeserializeOwned;
 use state::ImportState;
 
 pub use command::Command;
+pub(crate) use detect::detect_format;
 
 pub(crate) async fn run(command: Command) -> Result<()> {
     let (imported, destination) = match command {

@@ -3,6 +3,7 @@
 use super::causes::{self, CauseRow};
 use super::selector::is_id;
 use crate::client::{Client, ClientError};
+use crate::commands::limit::note_if_truncated;
 use crate::print::{self, row};
 use crate::resource::parse::normalise_selector;
 use crate::session::{Output, client, resolve_monitor_id, with_query};
@@ -55,7 +56,7 @@ pub struct Options {
     /// List a group's incidents, given the ID of the group or any of its incidents.
     #[arg(long, value_name = "ID")]
     group: Option<String>,
-    /// Maximum number of incidents to show, from 1 to 200.
+    /// Maximum number of incidents to show.
     #[arg(long, alias = "tail", short = 'L', short_alias = 'n', default_value_t = 50)]
     limit: usize,
     #[command(flatten)]
@@ -132,9 +133,11 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let (page, is_collapsed) = causes::fetch(&client, &path, options.limit, collapse).await?;
     if is_interactive || (collapse && options.output.is_table()) {
         print_causes(&causes::to_rows(&page.items, is_collapsed)?);
-        return Ok(());
+    } else {
+        options.output.print(&json!(page), print_table)?;
     }
-    options.output.print(&json!(page), print_table)
+    note_if_truncated(&page);
+    Ok(())
 }
 
 fn print_causes(causes: &[CauseRow]) {

@@ -1,9 +1,10 @@
 //! The `hyperverge monitors explain` command.
 
+use super::MonitorSelector;
 use crate::explained::{
     print_checks, print_confirmations, print_group, print_notifications, print_region_states,
 };
-use crate::session::{Output, client, encode_query_value, resolve_monitor_id};
+use crate::session::{Output, client, with_query};
 use crate::{print, times};
 use anyhow::Result;
 use hyperverge_api_types::{ExplanationSource, MomentExplanation, MomentSuppression};
@@ -11,8 +12,8 @@ use hyperverge_api_types::{ExplanationSource, MomentExplanation, MomentSuppressi
 /// Arguments for `hyperverge monitors explain`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Name or ID of the monitor.
-    monitor: String,
+    #[command(flatten)]
+    monitors: MonitorSelector,
     /// The point in time to explain, such as 2026-01-31T03:00:00Z. Defaults to now.
     #[arg(long, value_name = "TIME", value_parser = times::expand_past)]
     at: Option<String>,
@@ -22,10 +23,11 @@ pub(crate) struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    let id = resolve_monitor_id(&client, &options.monitor).await?;
-    let at = options.at.as_deref().map(|at| format!("?at={}", encode_query_value(at)));
-    let path = format!("monitors/{id}/explain{}", at.unwrap_or_default());
-    options.output.print(&client.get(&path).await?, print_explanation)
+    let explain = async |id: &str| {
+        let path = with_query(&format!("monitors/{id}/explain"), [("at", options.at.clone())]);
+        options.output.print(&client.get(&path).await?, print_explanation)
+    };
+    options.monitors.run_each(&client, options.output, explain).await
 }
 
 fn print_explanation(explanation: &MomentExplanation) {

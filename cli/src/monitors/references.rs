@@ -1,14 +1,13 @@
 //! The `hyperverge monitors references` command.
 
+use crate::client::Client;
 use crate::print::{self, row};
-use crate::session::{Output, client, resolve_monitor_id};
+use crate::session::Output;
 use anyhow::Result;
 use hyperverge_api_types::MonitorReferences;
 use serde_json::Value;
 
-pub(super) async fn run(monitor: &str, output: Output) -> Result<()> {
-    let client = client()?;
-    let id = resolve_monitor_id(&client, monitor).await?;
+pub(super) async fn run(client: &Client, id: &str, output: Output) -> Result<()> {
     let response: Value = client.get(&format!("monitors/{id}/references")).await?;
     output.print(&response, print_table)
 }

@@ -1,19 +1,21 @@
 //! The `hyperverge monitors results` command.
 
+use super::MonitorSelector;
 use crate::check::format_message;
 use crate::client::Paginator;
+use crate::commands::limit::note_if_truncated;
 use crate::print::{self, row};
-use crate::session::{Output, client, resolve_monitor_id, with_query};
+use crate::session::{Output, client, with_query};
 use crate::times;
 use anyhow::Result;
 use hyperverge_api_types::{CheckResult, Page, Phases};
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// Arguments for `hyperverge monitors results`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Name or ID of the monitor.
-    monitor: String,
+    #[command(flatten)]
+    monitors: MonitorSelector,
     /// Filter by region.
     #[arg(long)]
     region: Option<String>,
@@ -26,7 +28,7 @@ pub(crate) struct Options {
     /// Only include results before this time, such as 2027-01-31 or 7d.
     #[arg(long, alias = "to", value_name = "TIME", value_parser = times::expand_past)]
     until: Option<String>,
-    /// Maximum number of results to show, from 1 to 200.
+    /// Maximum number of results to show.
     #[arg(long, alias = "tail", short = 'L', short_alias = 'n', default_value_t = 20)]
     limit: usize,
     #[command(flatten)]
@@ -35,20 +37,20 @@ pub(crate) struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    let id = resolve_monitor_id(&client, &options.monitor).await?;
-    let Options { region, outcome, since, until, limit, .. } = options;
+    let Options { monitors, region, outcome, since, until, limit, output } = options;
     let outcome = (!outcome.is_empty()).then(|| outcome.join(","));
     let filters = [("region", region), ("outcome", outcome), ("from", since), ("to", until)];
-    let path = with_query(&format!("monitors/{id}/results"), filters);
-    let Page { items, next_cursor }: Page<Value> =
-        Paginator::new(&client, &path).fetch_up_to(limit).await?;
-    options.output.print(
-        &json!({ "items": items, "next_cursor": next_cursor }),
-        |page: &Page<CheckResult>| {
+    let print_results = async |id: &str| {
+        let path = with_query(&format!("monitors/{id}/results"), filters.clone());
+        let page = Paginator::new(&client, &path).fetch_up_to(limit).await?;
+        output.print(&json!(page), |page: &Page<CheckResult>| {
             let rows: Vec<_> = page.items.iter().map(format_row).collect();
             print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
-        },
-    )
+        })?;
+        note_if_truncated(&page);
+        Ok(())
+    };
+    monitors.run_each(&client, output, print_results).await
 }
 
 fn format_row(item: &CheckResult) -> Vec<String> {

@@ -1,14 +1,17 @@
 //! The `hyperverge monitors show` command.
 
-use crate::client::{Client, Monitor};
+use super::reviews::days_until;
+use crate::client::{Client, Incident, Monitor, Page};
 use crate::print::{self, display_or_empty, row};
 use crate::session::{decode_response, to_yaml};
-use crate::times;
+use crate::{code, times};
 use anyhow::Result;
-use hyperverge_api_types::{Heartbeat, JobReport, MonitorOutline, MonitorRegions, RegionState};
+use hyperverge_api_types::{
+    Heartbeat, JobReport, MonitorOutline, MonitorRegions, MonitorRevision, RegionState, Timestamp,
+};
 use hyperverge_control_core::correlation::CrossCheck;
 use hyperverge_protocol::monitor::Kind;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::io::IsTerminal;
 
 /// Tells the user how to ping a new heartbeat monitor. The URL is a secret, so it is only printed
@@ -27,19 +30,109 @@ pub(super) async fn print_ping_url(client: &Client, monitor: &Monitor) -> Result
 
 pub(super) async fn print_monitor(client: &Client, monitor: &Value) -> Result<()> {
     let Monitor { id, spec, .. } = decode_response(monitor)?;
-    let regions = client.monitor_regions(&id.to_string()).await?;
+    let id = &id.to_string();
+    let regions = client.monitor_regions(id).await?;
+    // Scripts rely on the released lines and columns, so only a terminal gets the summary.
+    let is_terminal = std::io::stdout().is_terminal();
     print::line(&describe_verdict(&spec, &regions));
+    if is_terminal {
+        print_open_incidents(client, id).await?;
+        describe_expiries(&regions).iter().for_each(|line| print::line(line));
+    }
+
     print::line("");
     if spec.kind.is(Kind::Heartbeat) {
         print_heartbeat(&client.get(&format!("monitors/{id}/heartbeat")).await?);
+    } else if is_terminal {
+        print_response_times(&regions);
     } else {
         let rows: Vec<_> = regions.items.iter().map(region_row).collect();
         print::table(&["REGION", "STATE", "REASON", "LAST CHECK", "MESSAGE"], &rows);
     }
 
     print::line("");
-    print::text(&to_yaml(monitor));
+    if is_terminal {
+        print_settings(client, id, monitor).await;
+    } else {
+        print::text(&to_yaml(monitor));
+    }
     Ok(())
+}
+
+async fn print_open_incidents(client: &Client, id: &str) -> Result<()> {
+    let page: Page<Incident> =
+        client.get(&format!("incidents?monitor={id}&state=unresolved")).await?;
+    for Incident { id, state, started_at, summary, .. } in &page.items {
+        print::line(&format!(
+            "Incident {id} ({state}, since {}): {summary}",
+            times::display(*started_at)
+        ));
+    }
+    Ok(())
+}
+
+/// Describes the earliest certificate and domain expiry in the regions' latest checks.
+fn describe_expiries(regions: &MonitorRegions) -> Vec<String> {
+    let details: Vec<Value> = regions.items.iter().map(|item| json!(item.details)).collect();
+    let certificate =
+        details.iter().filter_map(|details| details["tls"]["leaf_expires_s"].as_i64());
+    let certificate = certificate.filter(|seconds| *seconds > 0).min();
+    let domain = details.iter().filter_map(|details| details["domain"]["expires"].as_str());
+    let expiries = [
+        ("Certificate", certificate.map(|seconds| Timestamp(seconds.saturating_mul(1_000)))),
+        ("Domain", domain.filter_map(|date| date.parse().ok()).min()),
+    ];
+
+    let describe = |(noun, expires_at): (&str, Option<Timestamp>)| {
+        let date = times::display(expires_at?);
+        Some(match usize::try_from(days_until(expires_at?)) {
+            Ok(days) => format!("{noun} expires in {} ({date})", print::count_of(days, "day")),
+            Err(_) => format!("{noun} expired on {date}"),
+        })
+    };
+    expiries.into_iter().filter_map(describe).collect()
+}
+
+/// Prints each region's latest check, without the columns that are empty.
+fn print_response_times(regions: &MonitorRegions) {
+    let mut header = vec!["REGION", "STATE", "TOOK", "REASON", "LAST CHECK", "MESSAGE"];
+    let with_duration = |item: &RegionState| {
+        let mut row = region_row(item);
+        row.insert(2, item.duration.map(times::display_latency).unwrap_or_default());
+        row
+    };
+    let mut rows: Vec<_> = regions.items.iter().map(with_duration).collect();
+    for column in (0..header.len()).rev() {
+        if rows.iter().all(|row| row[column].is_empty()) {
+            header.remove(column);
+            rows.iter_mut().for_each(|row| drop(row.remove(column)));
+        }
+    }
+    print::table(&header, &rows);
+}
+
+/// Prints the schedule, the settings that differ from their defaults, and who last changed them.
+async fn print_settings(client: &Client, id: &str, monitor: &Value) {
+    let mut settings = code::minimal_settings(code::kind::Kind::Monitor, monitor.clone());
+    for field in ["interval", "source"].into_iter().filter(|field| !monitor[field].is_null()) {
+        settings[field] = monitor[field].clone();
+    }
+    print::text(&to_yaml(&settings));
+
+    // Ignore errors, because older control planes don't list revisions.
+    let page =
+        client.get::<Page<MonitorRevision>>(&format!("monitors/{id}/revisions?limit=1")).await;
+    if let Some(MonitorRevision { created_at, actor, .. }) =
+        page.ok().and_then(|mut page| page.items.pop())
+    {
+        print::line("");
+        print::line(&format!(
+            "Last saved on {}{}. See `hyperverge monitors changes {}`.",
+            times::display(created_at),
+            display_or_empty(&actor.map(|actor| format!(" by {actor}"))),
+            print::format_value(&monitor["name"])
+        ));
+    }
 }
 
 /// Summarises the verdict, for example
@@ -99,7 +192,6 @@ fn report_row(report: &JobReport) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     #[test]
     fn heartbeat_ping_rows_show_exit_codes() {

@@ -55,6 +55,13 @@ impl Selection {
             .help("Select all monitors")
     }
 
+    /// Removes and returns the positional arguments that follow the resource's name. If labels
+    /// select the resources, there is no name.
+    pub(crate) fn split_off_arguments(&mut self) -> Vec<String> {
+        let name_count = usize::from(self.fields.values("label").is_empty());
+        self.names.split_off(name_count.min(self.names.len()))
+    }
+
     /// Returns `true` if resources are selected by label or `--all`, rather than by name.
     pub(super) fn is_bulk<R: Resource>(&self) -> Result<bool> {
         let has_labels = R::DEFINITION.has_labels;
@@ -106,22 +113,22 @@ impl Selection {
         }
         Ok(())
     }
+}
 
-    /// Fails unless the user agrees to `action`, such as `delete 3 monitors`.
-    fn confirm(&self, action: &str) -> Result<()> {
-        if self.yes {
-            return Ok(());
-        }
-        ensure!(
-            std::io::stdin().is_terminal(),
-            "nothing was changed. To {action}, run the same command with --yes"
-        );
-        ensure!(
-            print::confirm(&format!("This will {action}. Continue?"))?,
-            "cancelled; nothing was changed"
-        );
-        Ok(())
+/// Fails unless the user agrees to `action`, such as `delete 3 monitors`.
+pub(crate) fn confirm_bulk(action: &str, yes: bool) -> Result<()> {
+    if yes {
+        return Ok(());
     }
+    ensure!(
+        std::io::stdin().is_terminal(),
+        "nothing was changed. To {action}, run the same command with --yes"
+    );
+    ensure!(
+        print::confirm(&format!("This will {action}. Continue?"))?,
+        "cancelled; nothing was changed"
+    );
+    Ok(())
 }
 
 #[derive(Deserialize)]
@@ -194,7 +201,7 @@ pub(super) async fn patch<R: Resource>(
         print_line(&format!("Dry run: {changed} of {total} would be updated."));
     } else {
         if changed > 0 {
-            selection.confirm(&format!("update {}", count_of(changed, R::TYPE_NAME)))?;
+            confirm_bulk(&format!("update {}", count_of(changed, R::TYPE_NAME)), selection.yes)?;
             changed = send_requests(client, R::PATH, &requests, false).await?;
         }
         print_line(&format!("Updated {changed} of {total}."));
@@ -232,7 +239,13 @@ async fn send_requests(
     let mut problems = Vec::new();
     for mut body in requests.iter().cloned() {
         body["dry_run"] = json!(dry_run);
-        let response: BulkResponse = client.patch(path, &body).await?;
+        let response: BulkResponse = client.patch(path, &body).await.inspect_err(|_| {
+            if changed > 0 && !dry_run {
+                print::stderr_line(&format!(
+                    "Updated {changed} before this error. Run the command again to finish."
+                ));
+            }
+        })?;
         changed += response.changed;
         problems.extend(response.refused.into_iter().flat_map(RejectedResource::into_problems));
     }
@@ -260,7 +273,7 @@ pub(super) async fn delete<R: Resource>(client: &Client, selection: &Selection) 
         print::stderr_line(UNVALIDATED_DELETION_NOTE);
         return Ok(());
     }
-    selection.confirm(&format!("delete {total}"))?;
+    confirm_bulk(&format!("delete {total}"), selection.yes)?;
     for item in &items {
         R::delete(client, &item.id(), &item.name()).await?;
     }

@@ -31,6 +31,11 @@ fn mark_removed(old: &Value, new: &Value) -> Value {
     keys.map(|key| (key.clone(), mark_removed(&old[key], &new[key]))).collect()
 }
 
+/// Describes how replacing `current` with `new` changes a resource.
+pub(crate) fn describe_replacement(name: &str, current: &Value, new: &Value) -> String {
+    describe_patch(name, current, &mark_removed(current, new))
+}
+
 /// Describes a patch, for example as `shop: interval 1m -> 30s`.
 pub(super) fn describe_patch(name: &str, current: &Value, patch: &Value) -> String {
     let changes = describe_fields("", current, patch);

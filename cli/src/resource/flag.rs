@@ -253,7 +253,7 @@ impl FieldArgs {
                 assignments.extend(flag.assignments(&arguments, verb)?);
             }
         }
-        Ok(assignments)
+        assignments.into_iter().map(Assignment::with_stdin).collect()
     }
 }
 

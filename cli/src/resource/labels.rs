@@ -44,7 +44,7 @@ impl LabelFilter {
         self.fetch_from(client, &with_query("monitors", [self.query_parameter()])).await
     }
 
-    pub(super) fn query_parameter(&self) -> (&'static str, Option<String>) {
+    pub(crate) fn query_parameter(&self) -> (&'static str, Option<String>) {
         // The API separates labels with commas, so for a value that contains a comma, query by name
         // and filter locally.
         let query_labels = self.0.iter().map(|(name, value)| match value {

@@ -15,14 +15,15 @@ mod read;
 mod verbs;
 mod write;
 
-pub(crate) use bulk::Selection;
+pub(crate) use bulk::{Selection, confirm_bulk};
+pub(crate) use changes::describe_replacement;
 pub(crate) use flag::{FieldArgs, Flag, Format};
 pub(crate) use labels::LabelFilter;
 pub(crate) use lists::LabelSelector;
 pub(crate) use lookup::{ResourceArg, find_by_name, run_action, unknown_name};
 pub(crate) use read::{list, print_rows};
 pub(crate) use verbs::{StandardVerbs, Verb};
-pub(crate) use write::{CreateArgs, create, set_enabled};
+pub(crate) use write::{CreateArgs, create, patch_selected, set_enabled};
 
 use crate::client::Client;
 use crate::print;

@@ -240,21 +240,31 @@ async fn edit_interactively(client: &Client, path: &str, current: &Value) -> Res
 
 /// Pauses or resumes the selected resources.
 pub(crate) async fn set_enabled<R: Resource>(selection: Selection, enabled: bool) -> Result<()> {
-    let is_bulk = selection.is_bulk_exclusive::<R>()?;
-    let client = client()?;
+    // Report invalid arguments even if the user isn't signed in.
+    selection.is_bulk_exclusive::<R>()?;
     let patch = json!({ "enabled": enabled });
-    if is_bulk {
-        return bulk::patch::<R>(&client, &selection, |_| Ok(patch.clone()), Output::default())
-            .await;
+    patch_selected(&client()?, &selection, &patch, |name, _: &R| R::print_enabled(name, enabled))
+        .await
+}
+
+/// Applies the same patch to the selected resources. `print_saved` reports each resource that was
+/// selected by name.
+pub(crate) async fn patch_selected<R: Resource>(
+    client: &Client,
+    selection: &Selection,
+    patch: &Value,
+    print_saved: impl Fn(&str, &R),
+) -> Result<()> {
+    if selection.is_bulk_exclusive::<R>()? {
+        return bulk::patch::<R>(client, selection, |_| Ok(patch.clone()), Output::default()).await;
     }
 
-    for (name, id) in selection.resolve_names::<R>(&client).await? {
+    for (name, id) in selection.resolve_names::<R>(client).await? {
         let path = format!("{}/{id}", R::PATH);
         if selection.dry_run {
-            changes::print_dry_run(&name, &client.get(&path).await?, &patch, Output::default());
+            changes::print_dry_run(&name, &client.get(&path).await?, patch, Output::default());
         } else {
-            client.patch::<Value>(&path, &patch).await?;
-            R::print_enabled(&name, enabled);
+            print_saved(&name, &client.patch(&path, patch).await?);
         }
     }
     Ok(())

@@ -19,7 +19,33 @@ const SHORTCUTS: &[(&str, &str)] = &[
     ("auth status", "whoami"),
     ("auth whoami", "whoami"),
     ("auth token create", "tokens create"),
+    ("auth switch", "context use"),
+    ("config use-context", "context use"),
+    ("config get-contexts", "context list"),
+    ("config current-context", "context current"),
+    ("config rename-context", "context rename"),
+    ("config delete-context", "context delete"),
+    ("context add", "login --context"),
+    ("context create", "login --context"),
     ("version", "--version"),
+    ("rollout history", "monitors changes"),
+    ("rollout undo", "monitors revert"),
+    ("cert list", "monitors expiring --type certificate"),
+    ("cert", "monitors expiring --type certificate"),
+    ("certificate list", "monitors expiring --type certificate"),
+    ("certificate", "monitors expiring --type certificate"),
+    ("get certs", "monitors expiring --type certificate"),
+    ("get certificates", "monitors expiring --type certificate"),
+    ("domain list", "monitors expiring --type domain"),
+    ("domain", "monitors expiring --type domain"),
+    ("monitors list --expiring", "monitors expiring --within"),
+    ("monitors list --sort alerts", "monitors top"),
+    ("monitors list --sort incidents", "monitors top"),
+    ("incidents top", "monitors top"),
+    ("incidents stats", "monitors top"),
+    ("monitors backtest", "backtest"),
+    ("monitors show -l", "monitors list -l"),
+    ("monitors show --label", "monitors list --label"),
     ("agents create", "regions enrol"),
     ("agents add", "regions enrol"),
     ("agents enrol", "regions enrol"),
@@ -40,13 +66,21 @@ const SHORTCUTS: &[(&str, &str)] = &[
     ("mute", "silences create"),
 ];
 
-/// Returns the index of the first word after the binary's name and the global `--ca-file` option.
+/// Options that take a value, and that may precede the command.
+const GLOBAL_OPTIONS: [&str; 3] = ["--ca-file", "--context", "--profile"];
+
+/// Returns the number of words that a global option and its value take up, if `word` is one.
+fn global_option_len(word: &str) -> Option<usize> {
+    let (name, len) = word.split_once('=').map_or((word, 2), |(name, _)| (name, 1));
+    GLOBAL_OPTIONS.contains(&name).then_some(len)
+}
+
+/// Returns the index of the first word after the binary's name and any global options.
 pub(super) fn command_index(arguments: &[OsString]) -> usize {
-    let index = match arguments.get(1).and_then(|word| word.to_str()) {
-        Some("--ca-file") => 3,
-        Some(word) if word.starts_with("--ca-file=") => 2,
-        _ => 1,
-    };
+    let mut index = 1;
+    while let Some(len) = arguments.get(index).and_then(|word| global_option_len(word.to_str()?)) {
+        index += len;
+    }
     index.min(arguments.len())
 }
 
@@ -59,6 +93,7 @@ pub(super) fn to_canonical(root: &Command, arguments: Vec<OsString>) -> Vec<OsSt
     expand_shortcut(root, &mut words);
     let was_verb_first = move_noun_first(root, &mut words);
     resolve_verb(root, &mut words, was_verb_first);
+    insert_import_format(root, &mut words);
     prefix.iter().cloned().chain(words.into_iter().map(OsString::from)).collect()
 }
 
@@ -71,6 +106,22 @@ fn expand_shortcut(root: &Command, words: &mut Vec<&str>) {
     if let Some((from, to)) = shortcut {
         words.splice(..from.split(' ').count(), to.split(' '));
     }
+}
+
+/// Rewrites `import FILE` to the command that handles the file's format.
+fn insert_import_format(root: &Command, words: &mut Vec<&str>) {
+    let ["import", first, ..] = words[..] else { return };
+    let is_format = root.find_subcommand("import").and_then(|import| import.find_subcommand(first));
+    if is_format.is_some() || first == "help" {
+        return;
+    }
+
+    let is_file_flag = |word: &str| matches!(word, "-f" | "--file");
+    let is_input = |pair: &&[&str]| is_file_flag(pair[0]) || !pair[0].starts_with("--");
+    let mut inputs = words.windows(2).filter(is_input).map(|pair| pair[1]);
+    let Some(format) = inputs.find_map(crate::import::detect_format) else { return };
+    words.retain(|word| !is_file_flag(word));
+    words.insert(1, format);
 }
 
 /// Rewrites `VERB NOUN`, `VERB NOUN/NAME` and `VERB NAME`. Returns `true` if it did so.
@@ -103,7 +154,7 @@ fn resolve_verb(root: &Command, words: &mut Vec<&str>, was_verb_first: bool) {
     let [noun_word, verb_word, ref rest @ ..] = words[..] else { return };
     let Some(noun) = root.find_subcommand(noun_word) else { return };
     let is_global =
-        matches!(verb_word, "help" | "-h" | "--help") || verb_word.starts_with("--ca-file");
+        matches!(verb_word, "help" | "-h" | "--help") || global_option_len(verb_word).is_some();
     if is_global || noun.find_subcommand("list").is_none() {
         return;
     }
