@@ -27,6 +27,7 @@ pub mod enroll;
 pub mod fallback;
 mod hand_over;
 pub mod identity;
+pub mod installation;
 pub mod key;
 pub mod limits;
 pub mod link;

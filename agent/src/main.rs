@@ -7,6 +7,7 @@ use anyhow::Context;
 use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_agent::config::{Config, DEFAULT_FILE};
+use hyperverge_agent::installation::Installation;
 use hyperverge_agent::prober::RealProber;
 use hyperverge_agent::status::StatusReport;
 use hyperverge_agent::{allow, app, doctor, enroll, identity, limits, logging, rotate_key, server};
@@ -127,9 +128,8 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
         }
         Command::Allow { networks } => {
             allow::allow(&arguments.config.unwrap_or_else(|| DEFAULT_FILE.into()), &networks)?;
-            print_line(
-                "updated the allowlist; to apply it, run: systemctl restart hyperverge-agent",
-            );
+            let restart = Installation::detect().restart_advice();
+            print_line(&format!("updated the allowlist; to apply it, {restart}"));
             Ok(ExitCode::SUCCESS)
         }
         Command::Enroll { token, once } => {

@@ -9,6 +9,7 @@ use super::frames::LinkIoError;
 use super::search::{self, RouteSearch};
 use super::task::LinkTask;
 use crate::engine::Input;
+use crate::installation::Installation;
 use crate::probe::capabilities;
 use crate::spool::BatchAcknowledgement;
 use crate::{clock, limits};
@@ -348,6 +349,7 @@ fn advertised_capabilities() -> Vec<String> {
         REDACTION_CAPABILITY,
         TRACE_CAPABILITY,
         TRIAL_CAPABILITY,
+        Installation::detect().capability(),
     ];
     names.extend(link_capabilities.map(ToOwned::to_owned));
     names.sort_unstable();

@@ -83,11 +83,19 @@ async function registerFirstAccount(page) {
   await page.locator("nav").getByText("1 region").waitFor();
 }
 
+/** The test's agent isn't packaged, so the console must start with other instructions. */
+async function selectPackageInstructions(step) {
+  await step.getByRole("button", { name: /^(Plain binary|Container)$/, pressed: true }).waitFor();
+  await step.getByText("HYPERVERGE_EGRESS__ALLOW=127.0.0.1").waitFor();
+  await step.getByRole("button", { name: "Package", pressed: false }).click();
+}
+
 async function addFirstMonitor(page) {
   await clickAndType(page, "Website or API", target);
   await clickButton(page, "Start monitoring");
   await page.getByText("127.0.0.1 is a private address").waitFor(WAIT_OPTIONS);
   await auditBothViewports(page, "start-2-private-target");
+  await selectPackageInstructions(findSetupStep(page, "Add a monitor"));
   await runOnAgentHost(await copyToClipboard(findSetupStep(page, "Add a monitor")));
   await clickButton(page, "Check now");
   await waitForCompletedStep(page, "Add a monitor");
@@ -99,6 +107,7 @@ async function sendTestNotification(page) {
   await page.getByText("Notifications to private addresses are blocked").waitFor(WAIT_OPTIONS);
   assert.equal(await page.getByText("Setup complete").count(), 0);
   await auditBothViewports(page, "start-3-private-receiver");
+  await selectPackageInstructions(findSetupStep(page, "Set up notifications"));
   await setEgressAllowlist(await copyToClipboard(findSetupStep(page, "Set up notifications")));
   const [message] = await Promise.all([waitForWebhook(), clickButton(page, "Resend test")]);
   assert.match(message.type, /test/);
@@ -150,6 +159,7 @@ async function privateHostnamePromptsForNetwork(page) {
     { times: 1 },
   );
   await clickButton(page, "Check from every region");
+  await clickButton(page, "Package");
   for (const [typedText, displayedText] of [
     ["10.0.0.0/8", "10.0.0.0/8"],
     ["10.0.0.7; id", "ADDRESS"],
@@ -157,7 +167,8 @@ async function privateHostnamePromptsForNetwork(page) {
     await page.getByLabel("IP address or CIDR range").fill(typedText);
     await page.getByText(`sudo hyperverge-agent allow ${displayedText} &&`).waitFor();
   }
-  await page.getByText("In a container").click();
+  await clickButton(page, "All-in-one container");
+  await page.getByText("--env HYPERVERGE_AGENT_EGRESS__ALLOW=ADDRESS").waitFor();
   await auditBothViewports(page, "start-5-private-name");
 }
 

@@ -13,16 +13,26 @@ interface BulkUpdateResult {
   refused: { name: string; errors: FieldProblem[] }[];
 }
 
+/** The API finishes a request even if the page closes, but it never receives any later requests. */
+async function confirmBeforeLeaving<T>(update: Promise<T>): Promise<T> {
+  const confirm = (event: Event): void => event.preventDefault();
+  window.addEventListener("beforeunload", confirm);
+  try {
+    return await update;
+  } finally {
+    window.removeEventListener("beforeunload", confirm);
+  }
+}
+
 async function patchInBatches(
   ids: string[],
   change: Record<string, unknown>,
 ): Promise<BulkUpdateResult> {
   const outcome: BulkUpdateResult = { changed: 0, refused: [] };
   for (let offset = 0; offset < ids.length; offset += MAX_MONITORS_PER_REQUEST) {
-    const result = await answer(
-      api.PATCH("/monitors", {
-        body: { select: { ids: ids.slice(offset, offset + MAX_MONITORS_PER_REQUEST) }, change },
-      }),
+    const select = { ids: ids.slice(offset, offset + MAX_MONITORS_PER_REQUEST) };
+    const result = await confirmBeforeLeaving(
+      answer(api.PATCH("/monitors", { body: { select, change } })),
     );
     outcome.changed += result.changed;
     outcome.refused.push(...result.refused);

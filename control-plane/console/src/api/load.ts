@@ -63,11 +63,11 @@ export function useLoad<P extends Path>(path: P, params?: Params<P> | null, seco
 }
 
 /** The items of all pages of a list. */
-export async function all<P extends Path>(path: P, query?: Params<P>["query"]): Promise<Item<P>[]> {
+export async function all<P extends Path>(path: P, query?: Params<P>["query"], pathParams?: Params<P>["path"]): Promise<Item<P>[]> {
   const items: Item<P>[] = [];
   let cursor: string | undefined;
   for (let count = 0; count < MAX_PAGES; count += 1) {
-    const page = await get<{ items: Item<P>[]; next_cursor?: string | null }>(path, { query: { ...(query as object), limit: PAGE_SIZE, cursor } });
+    const page = await get<{ items: Item<P>[]; next_cursor?: string | null }>(path, { path: pathParams, query: { ...(query as object), limit: PAGE_SIZE, cursor } });
     items.push(...page.items);
     if (!page.next_cursor) return items;
     cursor = page.next_cursor;

@@ -5,9 +5,9 @@ const HOUR_MS = 3_600_000;
 
 const after = (hours: number): string => new Date(now() + hours * HOUR_MS).toISOString();
 
-/** Silences these monitors for an hour. Answers how to end that. */
-export async function silence(monitors: string[], comment: string): Promise<() => Promise<unknown>> {
-  const body = await answer(api.POST("/silences", { body: { comment, ends_at: after(1), matchers: { monitors } } }));
+/** Silences these monitors for some hours. Answers how to end that. */
+export async function silence(monitors: string[], comment: string, hours = 1): Promise<() => Promise<unknown>> {
+  const body = await answer(api.POST("/silences", { body: { comment, ends_at: after(hours), matchers: { monitors } } }));
   return () => api.DELETE("/silences/{id}", byId(body.id));
 }
 

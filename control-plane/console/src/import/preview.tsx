@@ -41,6 +41,7 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
   const apply = (resources: ImportResult["resources"], dry_run: boolean): Promise<ApplyResult> =>
     answer(
       api.POST("/apply", {
+        params: { query: { managed: false } },
         body: {
           source,
           resources: resources.map((resource) => assignTeam(resource, defaultTeam())),

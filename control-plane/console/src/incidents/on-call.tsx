@@ -12,13 +12,12 @@ import { formatError } from "../errors";
 import { acknowledgerName } from "./summary";
 import { confirmAction } from "../parts/confirm-dialog";
 import { Action } from "../parts/form";
+import { SilenceButtons } from "../parts/silence-buttons";
 import { href } from "../routes";
 import { type Team, isTeamEditor } from "../auth/teams";
 import { plural, span, stamp } from "../time";
 import { abbreviateNames, subjectName } from "../words";
 import "./on-call.css";
-
-const SILENCE_DURATIONS_HOURS = [1, 4, 12, 24];
 
 interface IncidentActionProps {
   incident: Incident;
@@ -223,18 +222,7 @@ function SilenceControls({ incident, isGroup, team, reload }: IncidentActionProp
         Mute notifications{isGroup && ` for ${describeGroupScope()}`}. Checks keep running.
       </p>
       <div class="buttons">
-        {SILENCE_DURATIONS_HOURS.map((hours, index) => (
-          <Action
-            key={hours}
-            needs="editor"
-            team={team}
-            by={index === 0 ? "s" : undefined}
-            act={() => silence(hours)}
-          >
-            <span class="unseen">Silence for </span>
-            {hours}h
-          </Action>
-        ))}
+        <SilenceButtons team={team} silence={silence} />
       </div>
     </>
   );

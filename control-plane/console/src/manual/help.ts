@@ -23,6 +23,8 @@ export const HELP_LINKS: readonly (readonly [page: string, manual: string])[] = 
   ["/objectives", "guides/slos"],
   ["/reports?part=schedules", "guides/reports#mail-a-report"],
   ["/reports?part=corrections", "guides/reports#corrections"],
+  ["/reports?part=expiring", "guides/reviews#find-what-expires-soon"],
+  ["/reports?part=alerts", "guides/reviews#find-noisy-monitors"],
   ["/reports", "guides/reports"],
   ["/notifications", "guides/notifications"],
   ["/maintenance", "guides/maintenance"],

@@ -16,6 +16,7 @@ import {
   toFallbackRequest,
 } from "./channel-fallback";
 import { ChannelKindPicker } from "./channel-icon";
+import { SmtpOffer } from "./smtp-offer";
 import { ENTRIES, type Entry, byField, configOf, textsOf } from "../parts/channel-kinds";
 import { type UpdateDraft, useDraft } from "../parts/use-draft";
 import { Field, Form } from "../parts/form";
@@ -212,6 +213,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
               }}
             />
           )}
+          {kind === "email" && <SmtpOffer />}
           <div class="columns">
             <TextField
               label="Name"

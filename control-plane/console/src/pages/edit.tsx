@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { askNow, live, regionNames } from "../api/board";
 import { Refused, answer, api, byId, signedIn } from "../api/client";
-import { Subject, useRead } from "../api/load";
+import { Subject, all, useRead } from "../api/load";
 import { defaultLabels, defaultTeam, mayCreate, mayEdit, me } from "../api/me";
 import { type MonitorSpec, kindValues } from "../api/types";
 import { ResponsePreview } from "../monitor-form/response-preview";
@@ -29,6 +29,7 @@ const VIEWS = [["form", "Form"], ["json", "JSON"]] as const;
 interface Known {
   spec: MonitorDraft;
   revision?: number;
+  restored?: { revision: number; spec: MonitorDraft };
 }
 
 /** The form of a new monitor that was left unsaved. It may hold secrets, so it stays in memory. */
@@ -45,12 +46,21 @@ async function load(id: string): Promise<Known> {
   return { spec: Object.fromEntries(Object.entries(monitor).filter(([name]) => !OWN.includes(name))), revision: monitor.revision };
 }
 
+/** Loads the monitor with the settings of an earlier revision. Saving them is an ordinary edit. */
+async function loadRevision(id: string, revision: number): Promise<Known> {
+  const [current, revisions] = await Promise.all([load(id), all("/monitors/{id}/revisions", undefined, { id })]);
+  const earlier = revisions.find((candidate) => candidate.revision === revision);
+  if (!earlier) throw new Error(`Revision ${revision} is no longer stored.`);
+  return { ...current, restored: { revision, spec: earlier.spec } };
+}
+
 /** With a title, the name of a copy follows that title. */
 const copyOf = (spec: MonitorDraft): MonitorDraft => (spec.title ? { ...spec, name: undefined, title: `${spec.title} (copy)` } : { ...spec, name: uniqueName(`${spec.name}-copy`, otherNames(null)) });
 
 export function EditPage({ id }: { id: string | null }): JSX.Element {
   const stored = id ?? query.value.get("clone") ?? undefined;
-  const { data, error } = useRead(stored ?? null, () => load(stored ?? ""));
+  const revision = Number(query.value.get("revision"));
+  const { data, error } = useRead(stored ? `${stored} ${revision}` : null, () => (id && revision ? loadRevision(id, revision) : load(stored ?? "")));
   const title = stored ? `${id ? "Edit" : "Clone"} ${data?.spec.title ?? data?.spec.name ?? ""}` : "New monitor";
   if (!mayCreate()) return <Page title={title}><Nothing error="" loaded={Boolean(me.value)}>You need the editor role to create or edit monitors.</Nothing></Page>;
   if (data && !mayEdit(data.spec.labels?.team)) return <Page title={title}><Nothing error="" loaded>This monitor does not belong to your teams.</Nothing></Page>;
@@ -96,7 +106,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
   const hasDraft = !stored && !first.spec.target && first.spec.kind === "http";
   const owner = me.value?.email;
   const kept = hasDraft && draft?.owner === owner ? draft : undefined;
-  const [spec, setSpec] = useState(kept?.spec ?? first.spec);
+  const [spec, setSpec] = useState(kept?.spec ?? first.restored?.spec ?? first.spec);
   const [text, setText] = useState(kept?.text ?? null);
   const [problems, setProblems] = useState<Problems>({});
   const kind = spec.kind ?? "http";
@@ -145,6 +155,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
     <Page title={title} under={["Monitors", "/"]} actions={<Tabs label="View" value={text === null ? "form" : "json"} options={VIEWS} choose={view} />}>
       <div class="editing">
         <Card class="editor">
+          {first.restored && <p class="hint" role="status">This form shows revision {first.restored.revision}. Save it to restore those settings. Secrets keep their current values.</p>}
           {!stored && text === null && kind === "http" && <CurlImport spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
           <form onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
             {text === null

@@ -15,6 +15,8 @@ import { Action } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
 import { Job } from "../parts/job";
 import { Latency } from "../parts/latency";
+import { ChangesCard } from "../monitors/changes";
+import { SilenceButtons } from "../parts/silence-buttons";
 import { MeasurementsCard } from "../monitors/measurements";
 import { Card, Nothing, Page } from "../parts/page";
 import { TracerouteCard } from "../monitors/traceroute";
@@ -57,9 +59,9 @@ function Parts({ id }: { id: string }): JSX.Element {
     reload();
     askNow();
   };
-  const hush = async (): Promise<void> => {
-    const text = `${monitor.name} silenced for 1h.`;
-    did(text, await silence([monitor.name], text));
+  const hush = async (hours: number): Promise<void> => {
+    const text = `${monitor.name} silenced for ${hours}h.`;
+    did(text, await silence([monitor.name], text, hours));
     askNow();
   };
   const pause = async (): Promise<void> => {
@@ -78,7 +80,7 @@ function Parts({ id }: { id: string }): JSX.Element {
     <Page title={monitor.title ?? monitor.name} under={["Monitors", "/"]} badge={<MonitorBadges id={monitor.id} state={state} />}
       actions={
         <>
-          <Action needs="editor" team={team} by="s" act={hush}>Silence for 1h</Action>
+          {mayEdit(team) && <span class="silence-buttons"><span aria-hidden="true">Silence</span><SilenceButtons team={team} silence={hush} /></span>}
           <Action needs="editor" team={team} act={pause}>{monitor.enabled ? "Pause" : "Resume"}</Action>
           {!isJob && <a class="button" href={href(`/monitors/${id}/what-if`)}>Backtest</a>}
           {mayEdit(team) && <a class="button" data-key="e" href={href(`/monitors/${id}/edit`)}>Edit</a>}
@@ -99,6 +101,7 @@ function Parts({ id }: { id: string }): JSX.Element {
           <Incidents id={id} />
           {mayAsk && <Try saved={id} />}
           {mayAsk && <TracerouteCard id={id} />}
+          <ChangesCard key={monitor.revision} monitor={monitor} />
         </div>
       </div>
     </Page>

@@ -13,6 +13,7 @@ import { ChannelLine } from "../parts/channel-line";
 import { DeadLetters } from "../parts/dead-letters";
 import { Badge } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
+import { Pager } from "../parts/pager";
 import { RouteList } from "../notifications/route-list";
 import { Time } from "../parts/time";
 import { href } from "../routes";
@@ -53,7 +54,8 @@ export function Notifications(): JSX.Element {
 }
 
 function Deliveries({ channels }: { channels: Channel[] }): JSX.Element {
-  const { data, error } = useLoad("/deliveries", { query: { limit: LISTED } }, 5);
+  const [cursor, setCursor] = useState<string>();
+  const { data, error } = useLoad("/deliveries", { query: { limit: LISTED, cursor } }, 5);
   return (
     <Card id="deliveries" title="Recent notifications">
       {data && data.items.length > 0 ? (
@@ -77,6 +79,7 @@ function Deliveries({ channels }: { channels: Channel[] }): JSX.Element {
           })}
         </ul>
       ) : <Nothing error={error} loaded={data !== undefined}>No notifications sent yet.</Nothing>}
+      <Pager cursor={cursor} next={data?.next_cursor} setCursor={setCursor} />
     </Card>
   );
 }

@@ -1,7 +1,7 @@
 // The regions: how each stands now, their comparison, and their agents.
 import type { JSX } from "preact";
 import { isEmpty, live } from "../api/board";
-import { useLoad } from "../api/load";
+import { useAll } from "../api/load";
 import { hasRole } from "../api/me";
 import { useFleetStatus } from "../dashboard/fleet-status";
 import { RegionTiles } from "../dashboard/tiles";
@@ -31,18 +31,18 @@ export function Regions(): JSX.Element {
 }
 
 function Fleet(): JSX.Element {
-  const regions = useLoad("/regions", { query: { limit: 200 } }, 5);
+  const regions = useAll("/regions", 5);
   return (
     <>
-      {hasRole("admin") && <Card title="Install an agent"><EnrolmentForm reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} /></Card>}
-      {regions.data && regions.data.items.length > 0 && <AgentFleet regions={regions.data.items.map((region) => region.name)} />}
-      {regions.data?.items.map((region) => (
+      {hasRole("admin") && <Card title="Install an agent"><EnrolmentForm reload={regions.reload} regions={regions.data?.map((region) => region.name) ?? []} /></Card>}
+      {regions.data && regions.data.length > 0 && <AgentFleet regions={regions.data.map((region) => region.name)} />}
+      {regions.data?.map((region) => (
         <Card key={region.id} title={region.private ? `${region.name} (private)` : region.name} aside={<a href={regionHref(region.name)}>View region</a>}>
           <p>{region.agents > 0 ? plural(region.agents, "agent", "agents") : "This region has no agents, so no checks run here."}</p>
           <RegionForm region={region} reload={regions.reload} />
         </Card>
       ))}
-      {(!regions.data || regions.data.items.length === 0) && <Nothing error={regions.error} loaded={regions.data !== undefined}>No regions yet.</Nothing>}
+      {(!regions.data || regions.data.length === 0) && <Nothing error={regions.error} loaded={regions.data !== undefined}>No regions yet.</Nothing>}
     </>
   );
 }

@@ -1,8 +1,11 @@
-// The reports page, with tabs for reports, email schedules and uptime corrections.
+// The reports page, with tabs for reports, email schedules, corrections and routine reviews.
 import type { JSX } from "preact";
 import { Tabs } from "../parts/form";
 import { Page } from "../parts/page";
+import { TeamFilter } from "../parts/team-filter";
+import { AlertCountList } from "../reports/alert-counts";
 import { CorrectionList } from "../reports/corrections";
+import { ExpirationList } from "../reports/expirations";
 import { ReportForm } from "../reports/report-form";
 import { ScheduleList } from "../reports/schedules";
 import { narrow, query } from "../routes";
@@ -11,6 +14,8 @@ const TABS = [
   ["", "Report"],
   ["schedules", "Schedules"],
   ["corrections", "Corrections"],
+  ["expiring", "Expiring"],
+  ["alerts", "Most alerts"],
 ] as const;
 
 export function ReportsPage(): JSX.Element {
@@ -24,8 +29,9 @@ export function ReportsPage(): JSX.Element {
           options={TABS}
           choose={(selected) => narrow({ part: selected })}
         />
+        {(tab === "expiring" || tab === "alerts") && <TeamFilter />}
       </div>
-      <TabContent tab={tab} />
+      <TabContent key={query.value.get("team")} tab={tab} />
     </Page>
   );
 }
@@ -33,5 +39,7 @@ export function ReportsPage(): JSX.Element {
 function TabContent({ tab }: { tab: string }): JSX.Element {
   if (tab === "schedules") return <ScheduleList />;
   if (tab === "corrections") return <CorrectionList />;
+  if (tab === "expiring") return <ExpirationList />;
+  if (tab === "alerts") return <AlertCountList />;
   return <ReportForm />;
 }

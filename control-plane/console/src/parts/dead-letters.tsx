@@ -12,13 +12,15 @@ import { plural } from "../time";
 import { Action } from "./form";
 import { Glyph } from "./glyph";
 import { Card } from "./page";
+import { Pager } from "./pager";
 
 export function DeadLetters(): JSX.Element | null {
-  const { data, reload } = useLoad("/dead-letters", { query: { limit: 50 } }, 10);
+  const [cursor, setCursor] = useState<string>();
+  const { data, reload } = useLoad("/dead-letters", { query: { limit: 50, cursor } }, 10);
   const [said, setSaid] = useState("");
   const channels = useAll("/channels").data;
   const teamOf = (letter: DeadLetter): Team => channelTeam(channels?.find(({ id }) => id === letter.channel_id));
-  if (!data || (data.items.length === 0 && !said)) return null;
+  if (!data || (data.items.length === 0 && !said && !cursor)) return null;
   const act = (letter: DeadLetter, what: "replay" | "discard") => async (): Promise<void> => {
     await (what === "replay" ? api.POST("/dead-letters/{id}/replay", byId(letter.id)) : api.POST("/dead-letters/{id}/discard", byId(letter.id)));
     reload();
@@ -44,6 +46,7 @@ export function DeadLetters(): JSX.Element | null {
           </li>
         ))}
       </ul>
+      <Pager cursor={cursor} next={data.next_cursor} setCursor={setCursor} isRanked />
     </Card>
   );
 }

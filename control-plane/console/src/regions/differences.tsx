@@ -120,6 +120,9 @@ export function DifferenceList({
           </button>
         </li>
       )}
+      {hiddenCount <= 0 && data.next_cursor && (
+        <li>Only the first {MAX_PAGE_SIZE} differences are shown. Open a region to see its own.</li>
+      )}
     </ul>
   );
 }

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { RegionState } from "../api/types";
 import { isIpOrCidr, shellSafeDestination } from "./egress";
+import { type Installation, InstallationTabs } from "./installation-tabs";
 import { CopyableCommand } from "../parts/copyable-command";
 import { TextField } from "../parts/inputs";
 
@@ -62,25 +63,62 @@ function AgentEgressInstructions({
         />
       )}
       <p>
-        Run this on each agent's host in the {regions.length === 1 ? "region" : "regions"}{" "}
+        Allow it on each agent in the {regions.length === 1 ? "region" : "regions"}{" "}
         <b>{regions.join(", ")}</b>:
       </p>
-      <CopyableCommand
-        text={`sudo hyperverge-agent allow ${address} && sudo systemctl restart hyperverge-agent`}
-      />
-      <details>
-        <summary>In a container, or with an older agent</summary>
-        <p>Start the all-in-one container with:</p>
-        <CopyableCommand text={`--env HYPERVERGE_AGENT_EGRESS__ALLOW=${address}`} />
-        <p>Start a standalone agent container with:</p>
-        <CopyableCommand text={`--env HYPERVERGE_EGRESS__ALLOW=${address}`} />
-        <p>
-          Agent versions up to 0.3.0 don't have this command. Add the address to{" "}
-          <code>[egress] allow</code> in <code>/etc/hyperverge/agent.toml</code>, and restart the
-          agent.
-        </p>
-      </details>
+      <InstallationTabs region={regions[0]}>
+        {(installation) => <AgentSteps installation={installation} address={address} />}
+      </InstallationTabs>
     </div>
+  );
+}
+
+interface StepsProps {
+  installation: Installation;
+  address: string;
+}
+
+function AgentSteps({ installation, address }: StepsProps): JSX.Element {
+  if (installation === "package") {
+    return (
+      <>
+        <CopyableCommand
+          text={`sudo hyperverge-agent allow ${address} && sudo systemctl restart hyperverge-agent`}
+        />
+        <p class="hint">
+          Agents up to 0.3.0 don't have this command. Add the address to <code>[egress] allow</code>{" "}
+          in <code>/etc/hyperverge/agent.toml</code> instead.
+        </p>
+      </>
+    );
+  }
+
+  const prefix = installation === "one-host" ? "HYPERVERGE_AGENT" : "HYPERVERGE";
+  const variable = `${prefix}_EGRESS__ALLOW=${address}`;
+  return <EnvironmentStep installation={installation} variable={variable} binary="agent" />;
+}
+
+interface EnvironmentStepProps {
+  installation: Installation;
+  variable: string;
+  binary: string;
+}
+
+function EnvironmentStep({ installation, variable, binary }: EnvironmentStepProps): JSX.Element {
+  const isContainer = installation !== "binary";
+  return (
+    <>
+      <p>
+        {isContainer
+          ? "Recreate the container with this option:"
+          : `Restart the ${binary} with this environment variable:`}
+      </p>
+      <CopyableCommand text={isContainer ? `--env ${variable}` : variable} />
+      <p class="hint">
+        It replaces <code>[egress] allow</code> in the configuration file, so include any addresses
+        that you already allow, separated by commas.
+      </p>
+    </>
   );
 }
 
@@ -98,6 +136,23 @@ export function BlockedReceiverHelp({ address }: BlockedReceiverHelpProps): JSX.
         <b>{address} is a private address.</b> Notifications to private addresses are blocked unless
         you allow them.
       </p>
+      <InstallationTabs>
+        {(installation) => <ControlPlaneSteps installation={installation} address={address} />}
+      </InstallationTabs>
+    </div>
+  );
+}
+
+function ControlPlaneSteps({ installation, address }: StepsProps): JSX.Element {
+  if (installation !== "package") {
+    const variable = `HYPERVERGE_EGRESS__ALLOW=${address}`;
+    return (
+      <EnvironmentStep installation={installation} variable={variable} binary="control plane" />
+    );
+  }
+
+  return (
+    <>
       <p>
         Set this under <code>[egress]</code> in <code>/etc/hyperverge/control-plane.toml</code>, or
         add the address to the existing list:
@@ -105,11 +160,6 @@ export function BlockedReceiverHelp({ address }: BlockedReceiverHelpProps): JSX.
       <CopyableCommand text={`allow = ["${address}"]`} />
       <p>Then reload the control plane:</p>
       <CopyableCommand text="sudo systemctl reload hyperverge-control-plane" />
-      <details>
-        <summary>In a container</summary>
-        <p>Start the container with:</p>
-        <CopyableCommand text={`--env HYPERVERGE_EGRESS__ALLOW=${address}`} />
-      </details>
-    </div>
+    </>
   );
 }

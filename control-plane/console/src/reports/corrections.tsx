@@ -9,6 +9,7 @@ import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { lazy } from "../parts/lazy";
 import { Card, Nothing } from "../parts/page";
+import { Pager } from "../parts/pager";
 import type { Team } from "../auth/teams";
 import { full, plural, span } from "../time";
 import { describeSelection } from "../parts/monitor-selection";
@@ -101,22 +102,7 @@ export function CorrectionList(): JSX.Element {
           </CorrectionRow>
         ))}
       </ul>
-      <span class="inline">
-        {cursor && (
-          <button type="button" class="button small" onClick={() => setCursor(undefined)}>
-            Newest
-          </button>
-        )}
-        {data?.next_cursor && (
-          <button
-            type="button"
-            class="button small"
-            onClick={() => setCursor(data.next_cursor ?? undefined)}
-          >
-            Older
-          </button>
-        )}
-      </span>
+      <Pager cursor={cursor} next={data?.next_cursor} setCursor={setCursor} />
     </Card>
   );
 }

@@ -54,6 +54,18 @@ const SECONDARY_PAGES: readonly (readonly [
   ],
   ["Corrections", "/reports?part=corrections", "viewer", "correction, false alarm, exclude"],
   [
+    "Expiring certificates and domains",
+    "/reports?part=expiring",
+    "viewer",
+    "certificate, certificates, cert, SSL, TLS, domain, expiry, expires, expiration, renewal",
+  ],
+  [
+    "Monitors that alerted most",
+    "/reports?part=alerts",
+    "viewer",
+    "noisy, noisiest, noise, top, most alerts, flaky, alert fatigue",
+  ],
+  [
     "Users",
     "/settings?part=people",
     "admin",

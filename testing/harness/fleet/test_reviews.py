@@ -1,0 +1,125 @@
+"""Tests for routine reviews: expiry dates, alert counts and reverting a monitor's changes."""
+
+import json
+import os
+import time
+from contextlib import ExitStack
+
+from harness.clock import format_timestamp, wait_for
+from harness.database import scratch_database
+
+from .browser import Browser
+from .edge import DOMAIN, CertificateAuthority, ClientProfile, EdgeServer
+from .shell import ShellCase
+
+TLS_HOST = "127.0.0.2"
+DAY = 86_400
+
+
+class Reviews(ShellCase):
+    def create_monitor(self, name, **fields):
+        return super().create_monitor(name, **{"interval": "4s", "timeout": "4s", **fields})
+
+    def run_json(self, command):
+        return json.loads(self.shell(f"hyperverge {command} --json").stdout)["items"]
+
+    def start_installation(self):
+        self.start_with_cli()
+        self.ca = CertificateAuthority(self.directory)
+        settings = {"tls.ca_file": str(self.ca.certificate_path), "domains.registries": ""}
+        self.installation.connect_agent("eu-west", settings)
+
+    def create_expiring_monitors(self):
+        """Creates two monitors for a certificate with 20 days left, and a domain with 60."""
+        edge_server = EdgeServer(self.enterContext(ExitStack()), TLS_HOST, dns_port=0)
+        edge_server.clients[self.host] = ClientProfile("192.0.2.7", self.ca.issue("soon", 20))
+        for name in ("cart", "search"):
+            self.create_monitor(
+                name,
+                kind="tls",
+                target=f"{TLS_HOST}:{edge_server.port}",
+                tls={"server_name": f"www.{DOMAIN}"},
+                labels={"team": name},
+            )
+
+        async def respond(_headers, _body):
+            return 200
+
+        expiry = {"eventAction": "expiration", "eventDate": format_timestamp(time.time() + 60 * DAY)}
+        record = {"objectClassName": "domain", "ldhName": "example.com", "events": [expiry]}
+        registry = self.installation.servers.listen(self.host, respond, json.dumps(record).encode())
+        domain = {"kind": "domain", "target": "example.com", "interval": "1h"}
+        self.create_monitor("registration", **domain, domain={"server": f"http://{registry}/"})
+        wait_for(
+            "the expiry dates",
+            lambda: [item["monitor_count"] for item in self.api.items("expirations", within="90d")]
+            == [2, 1],
+        )
+
+    def cause_alert(self):
+        self.failing.add("shop")
+        self.create_monitor("shop", title="Storefront <b>EU</b>")
+        self.wait_for_notification("incident.opened")
+
+    def check_cli(self):
+        self.start_installation()
+        self.create_expiring_monitors()
+        [certificate] = self.run_json("monitors expiring")
+        self.assertEqual(certificate["monitors"], ["cart", "search"])
+        [certificate] = self.run_json("monitors expiring --within 90 -l team=cart")
+        self.assertEqual(certificate["monitors"], ["cart"])
+        [domain] = self.run_json("monitors expiring --within 90d --type domain")
+        self.assertEqual(domain["host"], "example.com")
+        self.assertEqual(self.run_json("monitors expiring --within 10d"), [])
+        self.shell("hyperverge monitors pause registration")
+        self.assertEqual(self.run_json("monitors expiring --within 90d --type domain"), [])
+
+        self.cause_alert()
+        top = self.run_json("monitors top")[0]
+        self.assertEqual((top["monitor"], top["alerts"], top["incidents"]), ("shop", 1, 1))
+        self.assertEqual(self.run_json("monitors top --until 1h"), [])
+        [incident] = self.run_json("incidents list --search storefront")
+        self.assertEqual(incident["subject"]["name"], "shop")
+
+        self.shell("hyperverge monitors edit shop --interval 5m")
+        self.shell("hyperverge monitors revert shop --dry-run")
+        self.assertEqual(self.api.call("GET", "monitors/shop")["interval"], "5m")
+        self.shell("hyperverge monitors revert shop")
+        self.assertEqual(
+            [(item["actor"], item["changes"]) for item in self.run_json("monitors changes shop")],
+            [
+                ("token ci", {"interval": ["5m", "4s"]}),
+                ("token ci", {"interval": ["4s", "5m"]}),
+                ("owner@example.com", {}),
+            ],
+        )
+
+    def test_cli_on_sqlite(self):
+        self.check_cli()
+
+    def test_cli_on_postgres(self):
+        url = self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"]))
+        self.control_plane.configure({"database.url": url})
+        self.check_cli()
+
+    def test_revert_keeps_the_current_secret_and_never_shows_one(self):
+        self.start_with_cli()
+        self.create_monitor("shop", http={"headers": {"Authorization": "Bearer first-secret"}})
+        change = {"interval": "5m", "http": {"headers": {"Authorization": "Bearer second-secret"}}}
+        self.api.call("PATCH", "monitors/shop", change)
+
+        self.assertIn("keeps its current secrets", self.shell("hyperverge monitors revert shop").stderr)
+        revisions = self.api.items("monitors/shop/revisions")
+        self.assertNotIn("-secret", json.dumps(revisions))
+        self.assertEqual(
+            [sorted(item["changes"]) for item in revisions],
+            [["interval"], ["interval", "secrets"], []],
+        )
+
+    def test_console(self):
+        self.start_installation()
+        browser = Browser(self, "reviews.mjs")
+        self.create_expiring_monitors()
+        self.cause_alert()
+        self.api.call("PATCH", "monitors/shop", {"interval": "5s"})
+        browser.expect({"host": TLS_HOST})
