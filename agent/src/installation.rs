@@ -13,7 +13,7 @@ const CONTAINER_MARKERS: [&str; 2] = ["/.dockerenv", "/run/.containerenv"];
 pub enum Installation {
     /// A deb or rpm package.
     Package,
-    /// The container that also runs the control plane.
+    /// `hyperverge one-host`, which also runs the control plane, usually in a container.
     OneHost,
     Container,
     Binary,
@@ -48,7 +48,8 @@ impl Installation {
     pub fn restart_advice(self) -> &'static str {
         match self {
             Self::Package => "run: systemctl restart hyperverge-agent",
-            Self::OneHost | Self::Container => "restart the container",
+            Self::OneHost => "restart the container or `hyperverge one-host`",
+            Self::Container => "restart the container",
             Self::Binary => "restart the agent",
         }
     }

@@ -21,6 +21,8 @@ const MAX_NAME_CHARS: usize = 64;
 
 /// The context that `--context` or `HYPERVERGE_CONTEXT` selects for this process.
 static SELECTED: OnceLock<Name> = OnceLock::new();
+/// The context that a long-running command started with.
+static PINNED: OnceLock<Name> = OnceLock::new();
 
 /// The name of a context, which is safe to use as a file name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -55,6 +57,13 @@ impl fmt::Display for Name {
 /// Makes this process use `name` instead of the current context.
 pub(crate) fn select(name: Name) {
     SELECTED.set(name).ok();
+}
+
+/// Keeps this process in its context, even if another process changes the current one.
+pub(crate) fn pin() {
+    if let Ok(name) = Contexts::for_current_user().and_then(|contexts| contexts.active()) {
+        PINNED.set(name).ok();
+    }
 }
 
 pub(crate) fn selected() -> Option<&'static Name> {
@@ -95,7 +104,7 @@ impl Contexts {
 
     /// Returns the context that commands use.
     pub(crate) fn active(&self) -> Result<Name> {
-        if let Some(name) = selected() {
+        if let Some(name) = selected().or(PINNED.get()) {
             return Ok(name.clone());
         }
         // Don't fall back to the default context after an error, because it may be production.

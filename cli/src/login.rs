@@ -149,7 +149,8 @@ pub(crate) async fn sign_out(file: TokenFile) -> Result<()> {
 
 /// Prints the signed-in user or API token.
 pub(crate) async fn whoami(output: Output) -> Result<()> {
-    output.print(&client()?.get("me").await?, |me: &Account| {
+    let client = client()?;
+    output.print(&client.get("me").await?, |me: &Account| {
         let name = match &me.token {
             Some(token) => format!("the API token {token}"),
             None => me.email.clone(),
@@ -160,6 +161,7 @@ pub(crate) async fn whoami(output: Output) -> Result<()> {
         if !me.teams.is_empty() {
             print::line(&format!("Teams: {}", me.teams.join(", ")));
         }
+        print::stderr_line(&format!("Signed in to {}", client.base_url()));
     })
 }
 

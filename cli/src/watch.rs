@@ -1,7 +1,7 @@
 //! The `--watch` option, which reruns a command that only reads.
 
 use crate::client::ClientError;
-use crate::print;
+use crate::{contexts, print};
 use anyhow::Result;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use std::io::IsTerminal;
@@ -37,6 +37,7 @@ pub(crate) async fn repeat(
     matches: &ArgMatches,
     mut command: impl AsyncFnMut() -> Result<()>,
 ) -> Result<()> {
+    contexts::pin();
     let is_terminal = std::io::stdout().is_terminal();
     // Released versions of `status` also separate piped refreshes with the escape sequence.
     let clears_screen = is_terminal || matches.subcommand_name() == Some("status");

@@ -78,6 +78,16 @@ impl Resource for Secret {
         Ok(())
     }
 
+    async fn print_side_effects(_client: &Client, patch: &Value, current: &Value) -> Result<()> {
+        if patch["value"].is_null() && patch["source"].is_null() {
+            print::stderr_line(&format!(
+                "This keeps the secret's value. To replace it, run `hyperverge secrets rotate {}`.",
+                print::format_value(&current["name"])
+            ));
+        }
+        Ok(())
+    }
+
     async fn print_dry_run_warnings(client: &Client, patch: &Value, current: &Value) {
         let Some(team) = patch.get("team") else { return };
         // `PATCH /secrets` has no dry run, but applying the same change returns the same warnings.
@@ -125,7 +135,11 @@ impl SecretsCommand {
             Self::Standard(verb) => verb.run().await,
             Self::Rotate(ResourceArg { name_or_id }) => {
                 let client = client()?;
-                let path = Secret::resolve_path(&client, &name_or_id).await?;
+                let path = Secret::resolve_path(&client, &name_or_id).await.inspect_err(|_| {
+                    print::stderr_line(&format!(
+                        "To create a new secret, run `hyperverge secrets create {name_or_id} --host HOST`."
+                    ));
+                })?;
                 let response =
                     client.patch(&path, &json!({ "value": read_secret("Value: ")? })).await?;
                 Secret::print_edited(&name_or_id, &response)

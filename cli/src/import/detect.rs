@@ -10,6 +10,9 @@ const MAX_SAMPLE_BYTES: u64 = 4 * 1024 * 1024;
 /// Maximum number of files to inspect in a directory.
 const MAX_SAMPLE_FILES: usize = 50;
 
+/// The format of our own resource files, which are applied instead of converted.
+pub(crate) const OWN_FORMAT: &str = "hyperverge";
+
 /// Keys that identify a JSON or YAML format. API descriptions come first, because they can contain
 /// any other key.
 const KEYS: [(&str, &str); 8] = [
@@ -35,8 +38,11 @@ pub(crate) fn detect_format(input: &str) -> Option<&'static str> {
         detect_file(path)
     } else if input.starts_with("http://") || input.starts_with("https://") {
         Some("openapi")
+    } else if input.trim_start().starts_with("curl ") {
+        Some("curl")
     } else {
-        input.trim_start().starts_with("curl ").then_some("curl")
+        // Any importer can report that the file is missing.
+        path.extension().map(|_| "urls")
     }
 }
 
@@ -58,6 +64,9 @@ fn detect_content(sample: &[u8]) -> &'static str {
     }
     if text.contains("schema.getpostman.com") {
         return "postman";
+    }
+    if text.lines().any(|line| matches!(line.trim_end(), "kind: Monitor" | "kind: Channel")) {
+        return OWN_FORMAT;
     }
     KEYS.iter().find(|(key, _)| has_key(&text, key)).map_or("urls", |(_, format)| format)
 }
@@ -85,6 +94,7 @@ mod tests {
             (r#"{ "info": { "_postman_id" : "1" } }"#, "postman"),
             ("shop:\n  frequency: 1m\n  request: { url: https://a.example }", "openstatus"),
             ("curl https://a.example", "curl"),
+            ("---\nkind: Monitor\nname: a\ntarget: https://a.example", OWN_FORMAT),
             ("https://a.example/openapi\nhttps://swagger:8080\n", "urls"),
             ("name,url\nconditions,https://a.example", "urls"),
         ] {

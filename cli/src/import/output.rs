@@ -127,6 +127,11 @@ pub(super) fn write(
             "set the environment variable {name} before running `hyperverge apply`"
         ));
     }
+    let next_step = match output_dir {
+        Some(dir) => format!("run `hyperverge apply -f {}`", dir.display()),
+        None => "pipe this output to `hyperverge apply -f - --yes`".to_owned(),
+    };
+    stderr_line(&format!("Nothing is saved in HyperVerge until you {next_step}."));
     stderr_line(&imported.summary(paused_count));
     Ok(())
 }

@@ -81,7 +81,11 @@ fn expiration_row(item: &Expiration) -> Vec<String> {
     if unlisted > 0 {
         monitors += &format!(" and {unlisted} more");
     }
-    row![item.expires_at, days_until(item.expires_at), item.kind, item.host, monitors]
+    let days_left = match days_until(item.expires_at) {
+        ..0 => "expired".to_owned(),
+        days => days.to_string(),
+    };
+    row![item.expires_at, days_left, item.kind, item.host, monitors]
 }
 
 /// Returns the number of full days until `at`, which is negative once it has passed.

@@ -1,7 +1,7 @@
 //! The `hyperverge monitors changes` and `monitors revert` commands.
 
 use super::selector::{MonitorSelector, Selected};
-use crate::client::{Client, Page, Paginator};
+use crate::client::{Client, ClientError, Page, Paginator};
 use crate::commands::limit::{LimitArgs, note_if_truncated};
 use crate::fields;
 use crate::print::{self, count_of, format_value, row};
@@ -9,6 +9,7 @@ use crate::resource::{confirm_bulk, describe_replacement};
 use crate::session::{Output, client, decode_and_warn, not_found};
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_api_types::MonitorRevision;
+use hyperverge_protocol::problem::FieldProblem;
 use serde_json::{Value, json};
 
 /// Arguments for `hyperverge monitors changes`.
@@ -103,7 +104,10 @@ pub(super) async fn revert(options: RevertOptions) -> Result<()> {
 
     for (done, Revert { monitor, revision, request }) in reverts.iter().enumerate() {
         let result = client.put(&format!("monitors/{}", monitor.id), request).await;
-        let response = result.inspect_err(|_| {
+        let response = result.inspect_err(|error| {
+            if matches!(error, ClientError::Problem { errors, .. } if errors.iter().any(needs_secret)) {
+                print::stderr_line("Old secrets aren't stored. Enter one with --set FIELD=-.");
+            }
             let progress = format!("{done} of {}", count_of(reverts.len(), "monitor"));
             print::stderr_line(&format!("Could not revert {}; reverted {progress}.", monitor.name));
         })?;
@@ -111,6 +115,10 @@ pub(super) async fn revert(options: RevertOptions) -> Result<()> {
         print::line(&format!("{}: restored the settings of revision {revision}", monitor.name));
     }
     Ok(())
+}
+
+fn needs_secret(error: &FieldProblem) -> bool {
+    error.rule.contains("re-entered")
 }
 
 /// Previews a revert, and returns the revision to restore and its request body.
@@ -134,6 +142,14 @@ async fn plan(
         }
     };
     let Some(position) = position else { return Ok(None) };
+    let replaces_secret =
+        |item: &Value| !item["actor"].is_null() && !item["changes"]["secrets"].is_null();
+    ensure!(
+        wanted.is_some() || !revisions[..position - 1].iter().any(replaces_secret),
+        "the latest edit of {name} only replaced a secret, whose old value isn't stored. Enter it \
+         with `hyperverge monitors edit`, or choose an earlier revision with --to"
+    );
+
     let target = &revisions[position];
     ensure!(target["spec"] != current["spec"], "{name} already has the settings of that revision");
 

@@ -34,8 +34,9 @@ impl MonitorSelector {
 
     pub(crate) async fn resolve(&self, client: &Client) -> Result<Vec<Selected>> {
         if let Some(name) = &self.monitor {
+            let name = name.strip_prefix("monitor/").unwrap_or(name);
             let id = resolve_monitor_id(client, name).await?;
-            return Ok(vec![Selected { id, name: name.clone() }]);
+            return Ok(vec![Selected { id, name: name.to_owned() }]);
         }
 
         let labels = LabelFilter::parse(&self.label)?;

@@ -2,6 +2,7 @@
 //!
 //! Only command lines that would otherwise be rejected are rewritten.
 
+use crate::import::{OWN_FORMAT, detect_format};
 use clap::Command;
 use std::ffi::OsString;
 
@@ -41,6 +42,12 @@ const SHORTCUTS: &[(&str, &str)] = &[
     ("monitors list --expiring", "monitors expiring --within"),
     ("monitors list --sort alerts", "monitors top"),
     ("monitors list --sort incidents", "monitors top"),
+    ("report alerts", "monitors top"),
+    ("report incidents", "monitors top"),
+    ("report certs", "monitors expiring --type certificate"),
+    ("report certificates", "monitors expiring --type certificate"),
+    ("report uptime", "report"),
+    ("uptime", "report"),
     ("incidents top", "monitors top"),
     ("incidents stats", "monitors top"),
     ("monitors backtest", "backtest"),
@@ -119,9 +126,13 @@ fn insert_import_format(root: &Command, words: &mut Vec<&str>) {
     let is_file_flag = |word: &str| matches!(word, "-f" | "--file");
     let is_input = |pair: &&[&str]| is_file_flag(pair[0]) || !pair[0].starts_with("--");
     let mut inputs = words.windows(2).filter(is_input).map(|pair| pair[1]);
-    let Some(format) = inputs.find_map(crate::import::detect_format) else { return };
+    let Some(format) = inputs.find_map(detect_format) else { return };
     words.retain(|word| !is_file_flag(word));
-    words.insert(1, format);
+    if format == OWN_FORMAT {
+        words.splice(..1, ["apply", "--file"]);
+    } else {
+        words.insert(1, format);
+    }
 }
 
 /// Rewrites `VERB NOUN`, `VERB NOUN/NAME` and `VERB NAME`. Returns `true` if it did so.
@@ -160,7 +171,14 @@ fn resolve_verb(root: &Command, words: &mut Vec<&str>, was_verb_first: bool) {
     }
 
     let verb = noun.find_subcommand(verb_word).map(Command::get_name);
-    if verb_word == "get" || verb_word == "status" || (was_verb_first && verb == Some("show")) {
+    if (noun.get_name(), verb_word) == ("secrets", "set")
+        && matches!(rest, [name] if !name.starts_with('-'))
+    {
+        words[1] = "rotate";
+    } else if verb_word == "get"
+        || verb_word == "status"
+        || (was_verb_first && verb == Some("show"))
+    {
         let has_name = rest.first().is_some_and(|word| !word.starts_with('-'))
             || noun.clone().try_get_matches_from(words.iter()).is_ok();
         if !has_name {

@@ -53,7 +53,8 @@ pub struct MonitorRevision {
     #[cfg_attr(feature = "openapi", schema(value_type = Object, example = json!({"interval": ["1m", "30s"]})))]
     pub changes: Changes,
     /// The complete settings. To restore them, send this object to `PUT /monitors/{id}`. Old secrets
-    /// aren't stored, so `__redacted__` keeps the current value.
+    /// aren't stored, so `__redacted__` keeps the current value. Channels, regions and dependencies
+    /// have their current names.
     #[cfg_attr(feature = "openapi", schema(value_type = MonitorSpec))]
     pub spec: Embedded<MonitorSpec>,
 }

@@ -102,7 +102,7 @@ pub async fn list_domains(
     Ok(monitors.into_values().collect())
 }
 
-/// Returns the host name in a specification's target. The `host` column can be a proxy instead.
+/// Returns a target's host, with any unusual port. The `host` column can be a proxy instead.
 fn target_host(spec_json: &str) -> String {
     #[derive(Default, Deserialize)]
     struct Spec {
@@ -111,8 +111,11 @@ fn target_host(spec_json: &str) -> String {
 
     let Spec { target } = serde_json::from_str(spec_json).unwrap_or_default();
     let url = parse_url(&target).ok();
-    let host = url.as_ref().and_then(|url| url.host_str());
-    host.unwrap_or_else(|| target.trim_end_matches(":443")).to_owned()
+    match url.as_ref().and_then(|url| Some((url.host_str()?, url.port()))) {
+        Some((host, Some(port))) => format!("{host}:{port}"),
+        Some((host, None)) => host.to_owned(),
+        None => target.trim_end_matches(":443").to_owned(),
+    }
 }
 
 fn decode_domain_expiry(details: &[u8]) -> Option<Timestamp> {

@@ -109,7 +109,7 @@ fn certificates_and_keys_must_be_valid_pem() {
         let pair = json!({ "certificate": invalid_pem, "key": KEY });
         assert_rejected("tls", json!({ "tls": pair }), &format!("tls.certificate {message}"));
     }
-    let oversized_pem = " ".repeat(65_537);
+    let oversized_pem = "\n".repeat(65_537);
     assert_rejected(
         "tls",
         json!({ "tls": { "ca": oversized_pem } }),

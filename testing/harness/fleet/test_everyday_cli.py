@@ -69,10 +69,14 @@ class EverydayCli(ShellCase):
             output = self.shell(f"hyperverge {command} -l team=shop").stdout
             self.assertNotIn("blog", output, command)
         self.shell("hyperverge monitors label -l team=shop tier=1 --yes")
-        self.assertEqual([item["name"] for item in self.api.items("monitors", label="tier:1")], ["shop"])
+        self.assertEqual(
+            [item["name"] for item in self.api.items("monitors", label="tier:1")], ["shop"]
+        )
 
         summary = self.run_in_terminal("hyperverge monitors show shop")
-        self.assertRegex(summary, r"(?s)\Ashop is .*RESPONSE TIME.*eu .* ms.*Last saved .* by token ci")
+        self.assertRegex(
+            summary, r"(?s)\Ashop is .*RESPONSE TIME.*eu .* ms.*Last saved .* by token ci"
+        )
         self.assertNotIn("created_at", summary)
         self.assertIn("created_at", self.shell("hyperverge monitors show shop").stdout)
         self.assertNotIn("<html", self.run_in_terminal("hyperverge report --from 1d"))

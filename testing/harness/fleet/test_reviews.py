@@ -45,15 +45,20 @@ class Reviews(ShellCase):
         async def respond(_headers, _body):
             return 200
 
-        expiry = {"eventAction": "expiration", "eventDate": format_timestamp(time.time() + 60 * DAY)}
+        expiry = {
+            "eventAction": "expiration",
+            "eventDate": format_timestamp(time.time() + 60 * DAY),
+        }
         record = {"objectClassName": "domain", "ldhName": "example.com", "events": [expiry]}
         registry = self.installation.servers.listen(self.host, respond, json.dumps(record).encode())
         domain = {"kind": "domain", "target": "example.com", "interval": "1h"}
         self.create_monitor("registration", **domain, domain={"server": f"http://{registry}/"})
         wait_for(
             "the expiry dates",
-            lambda: [item["monitor_count"] for item in self.api.items("expirations", within="90d")]
-            == [2, 1],
+            lambda: (
+                [item["monitor_count"] for item in self.api.items("expirations", within="90d")]
+                == [2, 1]
+            ),
         )
 
     def cause_alert(self):
@@ -78,8 +83,9 @@ class Reviews(ShellCase):
         top = self.run_json("monitors top")[0]
         self.assertEqual((top["monitor"], top["alerts"], top["incidents"]), ("shop", 1, 1))
         self.assertEqual(self.run_json("monitors top --until 1h"), [])
-        [incident] = self.run_json("incidents list --search storefront")
-        self.assertEqual(incident["subject"]["name"], "shop")
+        for text in ("storefront", "[DOWN] Storefront <b>EU</b>: HTTP 500 in eu-west"):
+            [incident] = self.run_json(f"incidents list --search '{text}'")
+            self.assertEqual(incident["subject"]["name"], "shop")
 
         self.shell("hyperverge monitors edit shop --interval 5m")
         self.shell("hyperverge monitors revert shop --dry-run")
@@ -93,6 +99,16 @@ class Reviews(ShellCase):
                 ("owner@example.com", {}),
             ],
         )
+
+        # A revert follows a renamed channel, even if another channel has taken its old name.
+        self.shell(
+            "hyperverge monitors edit shop --notify hook && hyperverge monitors edit shop --interval 9s"
+        )
+        self.shell("hyperverge channels edit hook --name pager")
+        self.shell(f"hyperverge channels create hook --type webhook --url http://{self.target}/")
+        self.shell("hyperverge monitors revert shop")
+        monitor = self.api.call("GET", "monitors/shop")
+        self.assertEqual((monitor["interval"], monitor["notify"]), ("4s", ["pager"]))
 
     def test_cli_on_sqlite(self):
         self.check_cli()
@@ -108,12 +124,19 @@ class Reviews(ShellCase):
         change = {"interval": "5m", "http": {"headers": {"Authorization": "Bearer second-secret"}}}
         self.api.call("PATCH", "monitors/shop", change)
 
-        self.assertIn("keeps its current secrets", self.shell("hyperverge monitors revert shop").stderr)
+        self.assertIn(
+            "keeps its current secrets", self.shell("hyperverge monitors revert shop").stderr
+        )
         revisions = self.api.items("monitors/shop/revisions")
         self.assertNotIn("-secret", json.dumps(revisions))
         self.assertEqual(
             [sorted(item["changes"]) for item in revisions],
             [["interval"], ["interval", "secrets"], []],
+        )
+
+        self.api.call("PATCH", "monitors/shop", {"http": {"headers": {"Authorization": "third"}}})
+        self.assertIn(
+            "only replaced a secret", self.shell("hyperverge monitors revert shop", 1).stderr
         )
 
     def test_console(self):

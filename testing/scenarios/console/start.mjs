@@ -167,8 +167,8 @@ async function privateHostnamePromptsForNetwork(page) {
     await page.getByLabel("IP address or CIDR range").fill(typedText);
     await page.getByText(`sudo hyperverge-agent allow ${displayedText} &&`).waitFor();
   }
-  await clickButton(page, "All-in-one container");
-  await page.getByText("--env HYPERVERGE_AGENT_EGRESS__ALLOW=ADDRESS").waitFor();
+  await clickButton(page, "All-in-one");
+  await page.getByText("HYPERVERGE_AGENT_EGRESS__ALLOW=ADDRESS").waitFor();
   await auditBothViewports(page, "start-5-private-name");
 }
 

@@ -105,13 +105,14 @@ interface EnvironmentStepProps {
 }
 
 function EnvironmentStep({ installation, variable, binary }: EnvironmentStepProps): JSX.Element {
-  const isContainer = installation !== "binary";
+  const isContainer = installation === "container";
+  const process = installation === "one-host" ? 'container, or "hyperverge one-host",' : binary;
   return (
     <>
       <p>
         {isContainer
           ? "Recreate the container with this option:"
-          : `Restart the ${binary} with this environment variable:`}
+          : `Start the ${process} again with this environment variable:`}
       </p>
       <CopyableCommand text={isContainer ? `--env ${variable}` : variable} />
       <p class="hint">

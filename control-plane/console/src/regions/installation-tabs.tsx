@@ -6,7 +6,7 @@ import { Tabs } from "../parts/form";
 
 const INSTALLATIONS = [
   ["package", "Package"],
-  ["one-host", "All-in-one container"],
+  ["one-host", "All-in-one"],
   ["container", "Container"],
   ["binary", "Plain binary"],
 ] as const;
@@ -25,7 +25,7 @@ export function InstallationTabs({ region, children }: InstallationTabsProps): J
   if (!data && !error) return null;
 
   const capabilities = new Set(data?.items.flatMap((agent) => agent.capabilities));
-  // An all-in-one container also runs the control plane, so it takes precedence.
+  // An all-in-one installation also runs the control plane, so it takes precedence.
   const reported = capabilities.has("install:one-host")
     ? "one-host"
     : INSTALLATIONS.find(([kind]) => capabilities.has(`install:${kind}`))?.[0];
@@ -33,7 +33,12 @@ export function InstallationTabs({ region, children }: InstallationTabsProps): J
 
   return (
     <>
-      <Tabs label="Installed as" value={installation} options={INSTALLATIONS} choose={setSelected} />
+      <Tabs
+        label="Installed as"
+        value={installation}
+        options={INSTALLATIONS}
+        choose={setSelected}
+      />
       {children(installation)}
     </>
   );

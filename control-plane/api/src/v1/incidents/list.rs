@@ -9,7 +9,7 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp, teams};
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::GroupId;
-use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::incident::{IncidentState, headline_subject};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Filter};
@@ -45,7 +45,8 @@ pub(super) struct IncidentsQuery {
     since: Option<String>,
     /// Only include incidents that started before this time (RFC 3339).
     until: Option<String>,
-    /// Search for text in the monitor's name or title, the summary or the group's cause, ignoring case.
+    /// Search for text in the monitor's name or title, the summary or the group's cause, ignoring
+    /// case. An alert's headline finds the incidents of its subject.
     text: Option<String>,
     /// Return only one incident per group. Use the `group` filter to list the others. Combined with
     /// `label`, a group can appear once on each page.
@@ -70,6 +71,12 @@ pub(super) async fn list(
     let monitor =
         named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
+    if let Some(subject) = filter.text.as_deref().and_then(headline_subject)
+        && incidents::list_page(&mut tx, organisation, &filter, None, 1).await?.is_empty()
+    {
+        filter.text = Some(subject.to_owned());
+    }
+
     let found =
         incidents::search(&mut tx, organisation, &filter, &labels, &owners, before_id, limit)
             .await?;

@@ -11,9 +11,11 @@ use axum::extract::State;
 use hyperverge_api_types::MonitorRevision;
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, AuditedResource, Entry};
 use hyperverge_control_store::monitor_revisions::{self, Revision};
+use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Lists the stored versions of a monitor, most recent first, with who saved each one and what
 /// changed. A revision is kept for as long as the uptime history, counted from when it was replaced.
@@ -43,8 +45,12 @@ pub(super) async fn list(
         audit::list_edits(&mut tx, organisation, resource, period, MAX_REVISION_AUDIT_ENTRIES)
             .await?;
 
+    let renames =
+        audit::list_renames(&mut tx, organisation, oldest.created_at, MAX_REVISION_AUDIT_ENTRIES)
+            .await?;
+
     let items = revisions.iter().enumerate().map(|(index, revision)| {
-        to_response(revision, revisions.get(index + 1), find_edit(revision, &edits))
+        to_response(revision, revisions.get(index + 1), find_edit(revision, &edits), &renames)
     });
     Paged::new(items.collect(), &page, |item| item.revision.to_string())
 }
@@ -60,6 +66,7 @@ fn to_response(
     revision: &Revision,
     previous: Option<&Revision>,
     edit: Option<&Entry>,
+    renames: &[Entry],
 ) -> MonitorRevision {
     let mut changes = Diff::default();
     if let Some(previous) = previous {
@@ -73,6 +80,26 @@ fn to_response(
         created_at: revision.created_at.into(),
         actor: edit.map(|edit| edit.actor.clone()),
         changes: changes.into(),
-        spec: revision.spec.clone().into(),
+        spec: follow_renames(revision, renames).into(),
     }
+}
+
+/// Returns the revision's settings, with the current names of the resources that they refer to.
+fn follow_renames(revision: &Revision, renames: &[Entry]) -> MonitorSpec {
+    let mut spec = revision.spec.clone();
+    // The current revision already has every new name.
+    let is_later =
+        |entry: &&Entry| revision.replaced_at.is_some() && entry.at > revision.created_at;
+    for rename in renames.iter().filter(is_later) {
+        let names = match rename.kind.as_str() {
+            "channel" => &mut spec.notify,
+            "region" => &mut spec.regions,
+            _ => &mut spec.depends_on,
+        };
+        let name = |index: usize| rename.changes.get("name")?[index].as_str();
+        if let Some((old_name, new_name)) = name(0).zip(name(1)) {
+            replace_name(names, old_name, new_name);
+        }
+    }
+    spec
 }
