@@ -209,6 +209,12 @@ pub(crate) enum Command {
 
 pub(crate) async fn run(command: Command) -> Result<()> {
     let contexts = Contexts::for_current_user()?;
+    if std::env::var_os("HYPERVERGE_TOKEN").is_some_and(|token| !token.is_empty()) {
+        print::stderr_line(
+            "HYPERVERGE_TOKEN is set, so commands use HYPERVERGE_URL instead of the current context.",
+        );
+    }
+
     match command {
         Command::List(output) => {
             let entries = contexts.list()?;

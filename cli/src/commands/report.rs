@@ -11,6 +11,9 @@ use std::io::IsTerminal;
 /// Arguments for `hyperverge report`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReportOptions {
+    /// Monitors to include, like --monitor.
+    #[arg(value_name = "MONITOR")]
+    names: Vec<String>,
     /// Calendar month to report on, such as 2026-03. Defaults to the last complete month.
     #[arg(long, conflicts_with_all = ["from", "to", "until"])]
     month: Option<String>,
@@ -62,7 +65,7 @@ impl ReportOptions {
             ("from", self.from),
             ("to", self.to.or(self.until)),
             ("time_zone", self.time_zone),
-            ("monitor", join_non_empty(self.monitor)),
+            ("monitor", join_non_empty([self.names, self.monitor].concat())),
             ("label", join_non_empty(self.label)),
             ("group_by", self.group_by),
             ("title", self.title),

@@ -22,6 +22,7 @@ use crate::{paths, print};
 use anyhow::Result;
 use clap::Subcommand;
 use serde_json::json;
+use std::io::IsTerminal;
 use std::process::ExitCode;
 
 pub(crate) use crate::resource::LabelFilter;
@@ -96,12 +97,10 @@ pub(crate) async fn run(command: Command) -> Result<ExitCode> {
         Command::Pause(selection) => set_enabled::<Monitor>(selection, false).await,
         Command::Resume(selection) => set_enabled::<Monitor>(selection, true).await,
         Command::Label(selection) => label::run(selection).await,
-        Command::Results(options) => results::run(options).await,
+        Command::Results(options) => results::run(options, false).await,
         Command::History(options) => {
-            results::run(options).await?;
-            print::stderr_line(
-                "These are check results. For edits, run `hyperverge monitors changes NAME`.",
-            );
+            results::run(options, std::io::stdout().is_terminal()).await?;
+            print::stderr_line("For all edits, run `hyperverge monitors changes NAME`.");
             Ok(())
         }
         Command::Changes(options) => revisions::list(options).await,

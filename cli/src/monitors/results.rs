@@ -1,6 +1,7 @@
 //! The `hyperverge monitors results` command.
 
 use super::MonitorSelector;
+use super::revisions;
 use crate::check::format_message;
 use crate::client::Paginator;
 use crate::commands::limit::note_if_truncated;
@@ -22,6 +23,9 @@ pub(crate) struct Options {
     /// Filter by outcome: ok, degraded, fail, policy, unsupported.
     #[arg(long, value_delimiter = ',')]
     outcome: Vec<String>,
+    /// Only include failed checks, like --outcome fail.
+    #[arg(long, conflicts_with = "outcome")]
+    failed: bool,
     /// Only include results since this time, such as 2027-01-31 or 7d.
     #[arg(long, alias = "from", value_name = "TIME", value_parser = times::expand_past)]
     since: Option<String>,
@@ -35,9 +39,13 @@ pub(crate) struct Options {
     output: Output,
 }
 
-pub(super) async fn run(options: Options) -> Result<()> {
+/// Number of recent edits that `monitors history` shows below the results.
+const RECENT_CHANGES: usize = 10;
+
+pub(super) async fn run(options: Options, include_changes: bool) -> Result<()> {
     let client = client()?;
-    let Options { monitors, region, outcome, since, until, limit, output } = options;
+    let Options { monitors, region, mut outcome, failed, since, until, limit, output } = options;
+    outcome.extend(failed.then(|| "fail".to_owned()));
     let outcome = (!outcome.is_empty()).then(|| outcome.join(","));
     let filters = [("region", region), ("outcome", outcome), ("from", since), ("to", until)];
     let print_results = async |id: &str| {
@@ -48,6 +56,14 @@ pub(super) async fn run(options: Options) -> Result<()> {
             print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
         })?;
         note_if_truncated(&page);
+        if include_changes && output.is_table() {
+            // Ignore errors, because older control planes don't list revisions.
+            let path = format!("monitors/{id}/revisions?limit={RECENT_CHANGES}");
+            if let Ok(changes) = client.get(&path).await {
+                print::line("");
+                revisions::print_table(&changes);
+            }
+        }
         Ok(())
     };
     monitors.run_each(&client, output, print_results).await

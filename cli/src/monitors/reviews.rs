@@ -56,8 +56,11 @@ pub(crate) struct ExpiringOptions {
 
 pub(super) async fn list_expiring(options: ExpiringOptions) -> Result<()> {
     let ExpiringOptions { mut within, kind, filter, output } = options;
-    if within.trim().parse::<u32>().is_ok() {
-        within = format!("{}d", within.trim());
+    let to_days = |(unit, days): (&str, u64)| {
+        Some(days * u64::from(within.trim().strip_suffix(unit)?.parse::<u32>().ok()?))
+    };
+    if let Some(days) = [("", 1), ("mo", 31), ("y", 365)].into_iter().find_map(to_days) {
+        within = format!("{days}d");
     }
     let parameters = [("within", Some(within.clone())), ("kind", kind)];
     let path = with_query("expirations", parameters.into_iter().chain(filter.into_parameters()));

@@ -1,15 +1,16 @@
 //! The `hyperverge monitors changes` and `monitors revert` commands.
 
 use super::selector::{MonitorSelector, Selected};
-use crate::client::{Client, ClientError, Page, Paginator};
+use crate::client::{Client, ClientError, Monitor, Page, Paginator};
 use crate::commands::limit::{LimitArgs, note_if_truncated};
 use crate::fields;
 use crate::print::{self, count_of, format_value, row};
-use crate::resource::{confirm_bulk, describe_replacement};
+use crate::resource::{confirm_bulk, describe_replacement, mark_removed, validate_patch};
 use crate::session::{Output, client, decode_and_warn, not_found};
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_api_types::MonitorRevision;
 use hyperverge_protocol::problem::FieldProblem;
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 /// Arguments for `hyperverge monitors changes`.
@@ -27,14 +28,16 @@ pub(super) async fn list(ChangesOptions { monitors, limit, output }: ChangesOpti
     let client = client()?;
     let print_changes = async |id: &str| {
         let page = limit.fetch(&client, &format!("monitors/{id}/revisions")).await?;
-        output.print(&json!(page), |page: &Page<MonitorRevision>| {
-            let rows: Vec<_> = page.items.iter().map(revision_row).collect();
-            print::table(&["REVISION", "TIME", "CHANGED BY", "CHANGES"], &rows);
-        })?;
+        output.print(&json!(page), print_table)?;
         note_if_truncated(&page);
         Ok(())
     };
     monitors.run_each(&client, output, print_changes).await
+}
+
+pub(super) fn print_table(page: &Page<MonitorRevision>) {
+    let rows: Vec<_> = page.items.iter().map(revision_row).collect();
+    print::table(&["REVISION", "TIME", "CHANGED BY", "CHANGES"], &rows);
 }
 
 fn revision_row(item: &MonitorRevision) -> Vec<String> {
@@ -83,8 +86,17 @@ pub(super) async fn revert(options: RevertOptions) -> Result<()> {
     let mut reverts = Vec::new();
     for monitor in options.monitors.resolve(&client).await? {
         match plan(&client, &monitor, options.to).await? {
-            Some((revision, spec)) => {
+            Some(Plan { revision, current, spec }) => {
                 let request = fields::apply(spec, assignments.clone());
+                if options.dry_run {
+                    let patch = mark_removed(&current, &request);
+                    validate_patch::<Monitor>(
+                        &client,
+                        &monitor.id,
+                        &without_unchanged(patch, &current),
+                    )
+                    .await?;
+                }
                 reverts.push(Revert { monitor, revision, request });
             }
             None if options.monitors.is_by_label() => {
@@ -121,14 +133,32 @@ fn needs_secret(error: &FieldProblem) -> bool {
     error.rule.contains("re-entered")
 }
 
-/// Previews a revert, and returns the revision to restore and its request body.
-async fn plan(
-    client: &Client,
-    monitor: &Selected,
-    wanted: Option<i64>,
-) -> Result<Option<(i64, Value)>> {
+fn without_unchanged(mut patch: Value, current: &Value) -> Value {
+    if let Some(fields) = patch.as_object_mut() {
+        fields.retain(|field, value| current[field] != *value);
+    }
+    patch
+}
+
+/// The revision to restore, with the current settings and the request that replaces them.
+struct Plan {
+    revision: i64,
+    current: Value,
+    spec: Value,
+}
+
+/// Prints a preview of a revert, and returns its plan.
+async fn plan(client: &Client, monitor: &Selected, wanted: Option<i64>) -> Result<Option<Plan>> {
     let Selected { id, name } = monitor;
     let path = format!("monitors/{id}/revisions");
+    let stored: Value = client.get(&format!("monitors/{id}")).await.inspect_err(|error| {
+        if matches!(error, ClientError::Problem { status: StatusCode::NOT_FOUND, .. }) {
+            print::stderr_line(&format!(
+                "A deleted monitor can't be restored. To find its settings, run \
+                 `hyperverge audit-log list --subject {name} -o yaml`."
+            ));
+        }
+    })?;
     let revisions = Paginator::new(client, &path).fetch_all_json().await?;
     let current = revisions.first().context("the monitor has no revisions")?;
     let position = match wanted {
@@ -151,7 +181,10 @@ async fn plan(
     );
 
     let target = &revisions[position];
-    ensure!(target["spec"] != current["spec"], "{name} already has the settings of that revision");
+    ensure!(
+        target["spec"] != current["spec"],
+        "{name} already has the settings of that revision, apart from any secrets, whose old values aren't stored"
+    );
 
     print::line(&describe_replacement(name, &current["spec"], &target["spec"]));
     if revisions[..position].iter().any(|item| !item["changes"]["secrets"].is_null()) {
@@ -159,7 +192,6 @@ async fn plan(
             "Warning: {name} keeps its current secrets, because their old values aren't stored."
         ));
     }
-    let stored: Value = client.get(&format!("monitors/{id}")).await?;
     if let Some(source) = stored["source"].as_str() {
         print::stderr_line(&format!(
             "Warning: {name} is managed as code ({source}). Revert its file too, or the next apply \
@@ -170,5 +202,6 @@ async fn plan(
     // The current revision's number makes the request fail if somebody else edits the monitor first.
     let mut request = target["spec"].clone();
     request["revision"] = current["revision"].clone();
-    Ok(Some((target["revision"].as_i64().unwrap_or_default(), request)))
+    let revision = target["revision"].as_i64().unwrap_or_default();
+    Ok(Some(Plan { revision, current: current["spec"].clone(), spec: request }))
 }

@@ -153,7 +153,7 @@ impl RejectedResource {
 }
 
 /// Validates a patch for one resource with a bulk dry run, and reports what that can't cover.
-pub(super) async fn validate<R: Resource>(client: &Client, id: &str, patch: &Value) -> Result<()> {
+pub(crate) async fn validate<R: Resource>(client: &Client, id: &str, patch: &Value) -> Result<()> {
     if !R::DEFINITION.has_labels {
         print::stderr_line("Dry run: this change was not validated.");
         return Ok(());

@@ -23,7 +23,7 @@ pub(super) fn print_saved(name: &str, before: &Value, patch: &Value, saved: &Val
 }
 
 /// Returns `new`, with `null` for each key that only `old` has.
-fn mark_removed(old: &Value, new: &Value) -> Value {
+pub(crate) fn mark_removed(old: &Value, new: &Value) -> Value {
     let (Some(old_fields), Some(new_fields)) = (old.as_object(), new.as_object()) else {
         return new.clone();
     };

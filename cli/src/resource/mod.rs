@@ -15,8 +15,8 @@ mod read;
 mod verbs;
 mod write;
 
-pub(crate) use bulk::{Selection, confirm_bulk};
-pub(crate) use changes::describe_replacement;
+pub(crate) use bulk::{Selection, confirm_bulk, validate as validate_patch};
+pub(crate) use changes::{describe_replacement, mark_removed};
 pub(crate) use flag::{FieldArgs, Flag, Format};
 pub(crate) use labels::LabelFilter;
 pub(crate) use lists::LabelSelector;

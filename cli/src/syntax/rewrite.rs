@@ -48,6 +48,8 @@ const SHORTCUTS: &[(&str, &str)] = &[
     ("report certificates", "monitors expiring --type certificate"),
     ("report uptime", "report"),
     ("uptime", "report"),
+    ("monitors uptime", "report"),
+    ("monitors report", "report"),
     ("incidents top", "monitors top"),
     ("incidents stats", "monitors top"),
     ("monitors backtest", "backtest"),

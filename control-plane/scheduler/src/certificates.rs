@@ -110,7 +110,10 @@ async fn plan_changes(
     let is_upgraded = upgrades::applied_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
     let is_enabled = settings.certificates.warnings_enabled(is_upgraded);
 
-    let subjects = ids.iter().map(MonitorId::to_string).collect();
+    let subjects: Vec<_> = ids.iter().map(MonitorId::to_string).collect();
+    let other_incidents =
+        incidents::load_open_by_category(tx, organisation_id, kind, subjects.clone(), false)
+            .await?;
     let mut open_incidents =
         incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
@@ -134,6 +137,10 @@ async fn plan_changes(
             .iter()
             .filter(|monitor| monitor.monitor_id == monitor_id)
             .flat_map(|monitor| &monitor.regions);
+        // An outage's incident stays open while missing regions make the verdict unknown.
+        let other_incident = other_incidents.get(&monitor_id.to_string());
+        let is_down = other_incident.is_some_and(|(incident, _)| incident.finding().is_outage())
+            || verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down);
         let input = Input {
             voters: regions
                 .filter(|region| region.vote_exclusion.is_none())
@@ -144,7 +151,7 @@ async fn plan_changes(
             certificates: observed_certs.remove(&monitor_id).unwrap_or_default(),
             warning_state,
             open_incident: open_incident.as_ref(),
-            is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
+            is_down,
             group_wait: settings.correlator.group_wait(),
         };
 

@@ -5,12 +5,18 @@
 pub fn headline_subject(text: &str) -> Option<&str> {
     let untagged =
         text.split_once("] ").filter(|_| text.contains('[')).map_or(text, |(_, rest)| rest);
-    let subject = untagged.split_once(": ").map_or(untagged, |(subject, _)| subject);
-    let subject = match subject.split_once(" monitors ") {
-        Some((count, cause)) if count.parse::<u32>().is_ok() => cause.rsplit(' ').next()?,
-        _ if subject.contains(" dependent monitor") => subject.rsplit_once(" and ")?.0,
-        _ => subject,
-    };
+    let untagged = untagged.trim_start_matches("no longer monitored: ");
+    let mut subject = untagged.split_once(": ").map_or(untagged, |(subject, _)| subject);
+    if subject.contains(" dependent monitor") {
+        subject = subject.rsplit_once(" and ")?.0;
+    }
+    if let Some((count, cause)) = subject.split_once(" monitors ")
+        && count.parse::<u32>().is_ok()
+    {
+        subject = cause.split(" (").next()?.rsplit(' ').next()?;
+    }
+
+    let subject = subject.trim_end_matches(" down").trim_end_matches(" is");
     Some(subject.trim()).filter(|subject| !subject.is_empty() && *subject != text)
 }
 
@@ -28,6 +34,10 @@ mod tests {
             ("4 monitors checked from eu-west", Some("eu-west")),
             ("[DOWN] gateway and 3 dependent monitors (connection refused)", Some("gateway")),
             ("[OFFLINE] region eu-west", Some("region eu-west")),
+            ("[DOWN] 4 monitors on the host a and 1 dependent monitor: b, c", Some("a")),
+            ("[RESOLVED] 4 monitors on the host a (3 recovered)", Some("a")),
+            ("[RESOLVED] no longer monitored: shop: HTTP 500", Some("shop")),
+            ("shop is down", Some("shop")),
             ("HTTP 503", None),
         ] {
             assert_eq!(headline_subject(headline), expected, "{headline}");

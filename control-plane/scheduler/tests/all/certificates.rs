@@ -133,6 +133,23 @@ async fn outage_does_not_resolve_certificate_warning() {
 }
 
 #[tokio::test]
+async fn open_outage_defers_certificate_warning_while_the_verdict_is_unknown() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        let shop = [env.create_monitor("shop", "shop.example", json!({})).await];
+        env.set_failing_regions(&shop, &[0, 1]).await;
+        let mut tx = env.begin().await;
+        let sql = "UPDATE monitor_states SET verdict = 'unknown'";
+        assert_eq!(tx.execute(sql, Vec::new()).await.unwrap(), 1);
+        tx.commit().await.unwrap();
+
+        observe_certificate(&mut env, &shop, DAY, 365 * DAY).await;
+        assert_eq!(env.incidents().await.len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn certificate_warnings_require_opt_in_after_upgrade() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
