@@ -12,8 +12,8 @@ const ARG_ID: &str = "refresh";
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
 /// A slow command pauses for this many times its own duration, which limits the server's load.
 const PAUSE_FACTOR: u32 = 4;
-const WATCHABLE_COMMANDS: [&str; 8] =
-    ["status", "list", "show", "results", "timeline", "top", "compare", "versions"];
+const WATCHABLE_COMMANDS: [&str; 9] =
+    ["status", "list", "show", "results", "timeline", "top", "compare", "versions", "on-call"];
 
 /// Adds the option to the commands in the tree that support it.
 pub(crate) fn add_option(command: Command) -> Command {

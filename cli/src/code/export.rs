@@ -137,7 +137,13 @@ pub(crate) fn minimal_settings(kind: Kind, mut item: Value) -> Value {
         Kind::Secret => remove_defaults(&mut item, normalise::<NewNamedSecret>),
         Kind::Channel => remove_defaults(&mut item, normalise_channel),
         Kind::Monitor => remove_defaults(&mut item, |value| MonitorSpec::deserialize(value).ok()),
-        Kind::Route => remove_defaults(&mut item, normalise::<Route>),
+        Kind::Route => {
+            // A file that lists overrides would erase any that are added later.
+            if let Some(Value::Object(rotation)) = item.get_mut("rotation") {
+                rotation.remove("overrides");
+            }
+            remove_defaults(&mut item, normalise::<Route>);
+        }
         Kind::MaintenanceWindow => remove_defaults(&mut item, normalise::<NewMaintenanceWindow>),
         Kind::StatusPage => remove_defaults(&mut item, normalise::<NewStatusPage>),
         Kind::Objective => remove_defaults(&mut item, normalise::<ObjectiveSpec>),

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Fields that only the control plane sets.
-const READ_ONLY_FIELDS: [&str; 19] = [
+const READ_ONLY_FIELDS: [&str; 20] = [
     "id",
     "revision",
     "created_at",
@@ -23,6 +23,7 @@ const READ_ONLY_FIELDS: [&str; 19] = [
     "password_changed_at",
     "refreshed_at",
     "failure",
+    "on_call",
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -25,6 +25,7 @@ mod regions;
 mod report;
 mod report_schedules;
 mod report_summary;
+mod rotations;
 mod routes;
 mod secrets;
 mod smtp;

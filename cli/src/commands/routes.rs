@@ -2,6 +2,7 @@
 
 use crate::client::Client;
 use crate::commands::flags::{ADD_CHANNEL, LABEL_SELECTOR, NAME, REMOVE_CHANNEL, SOURCE_FILTER};
+use crate::commands::rotations::{self, OverrideOptions, describe_on_call};
 use crate::print::{self, display_or_empty, row};
 use crate::resource::{Definition, Flag, Format, Resource, StandardVerbs, Verb, parse, print_rows};
 use crate::session::{Output, client, decode_and_warn, parse_optional_argument};
@@ -15,10 +16,14 @@ use serde_json::{Value, json};
 
 const FLAGS: &[Flag] = &[
     NAME,
-    Flag::list("channel", "CHANNEL", "Channels to notify immediately")
-        .field("channels")
-        .required()
-        .aliases(&["channels", "notify"]),
+    Flag::list(
+        "channel",
+        "CHANNEL",
+        "Channels to notify immediately, regardless of who is on call",
+    )
+    .field("channels")
+    .required()
+    .aliases(&["channels", "notify"]),
     ADD_CHANNEL.field("channels"),
     REMOVE_CHANNEL.field("channels"),
     LABEL_SELECTOR.field("match.labels"),
@@ -66,7 +71,7 @@ impl Resource for Route {
             (Verb::Delete, "Delete a route"),
         ],
         filters: &[SOURCE_FILTER, teams::FILTER],
-        flags: &[FLAGS, &[teams::OWNER.field("match.labels.team")]],
+        flags: &[FLAGS, rotations::FLAGS, &[teams::OWNER.field("match.labels.team")]],
         ..Definition::DEFAULT
     };
 
@@ -83,7 +88,19 @@ impl Resource for Route {
         let hours = format_list(&json!(self.hours));
         let matches = Some(format_fields(&json!(self.matches))).filter(|text| !text.is_empty());
         let matches = matches.unwrap_or_else(|| "every monitor".to_owned());
-        row![self.name, matches, self.channels.join(", "), steps, hours]
+        let mut channels = self.channels.clone();
+        channels.extend(self.on_call.as_ref().map(describe_on_call));
+        row![self.name, matches, channels.join(", "), steps, hours]
+    }
+
+    async fn prepare_create(_client: &Client, body: &mut Value) -> Result<()> {
+        rotations::fill_defaults(body);
+        Ok(())
+    }
+
+    fn prepare_edit(patch: &mut Value, _current: &Value) -> Result<()> {
+        rotations::fill_defaults(patch);
+        Ok(())
     }
 
     async fn print_created(_client: &Client, response: &Value) -> Result<()> {
@@ -124,6 +141,12 @@ fn format_list(list: &Value) -> String {
 pub(crate) enum RoutesCommand {
     #[command(flatten)]
     Standard(StandardVerbs<Route>),
+    /// Show who is on call now and next, for each route with a rotation.
+    #[command(alias = "oncall")]
+    OnCall(Output),
+    /// Put a channel on call for a while, for example to swap shifts.
+    #[command(alias = "swap")]
+    Override(OverrideOptions),
     /// Show who would be notified of an incident.
     Test {
         /// Name of the failing monitor.
@@ -138,7 +161,7 @@ pub(crate) enum RoutesCommand {
         /// Incident type, such as region or latency. Defaults to monitor.
         #[arg(long)]
         subject: Option<String>,
-        /// Start time of the incident, in RFC 3339 format. Defaults to now.
+        /// Start time of the incident, such as 2027-01-31T22:00Z or 'tomorrow 02:00'. Defaults to now.
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
         #[command(flatten)]
@@ -150,6 +173,8 @@ impl RoutesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::Standard(verb) => verb.run().await,
+            Self::OnCall(output) => rotations::print_on_call(output).await,
+            Self::Override(options) => options.run().await,
             Self::Test { monitor, label, severity, subject, at, output } => {
                 let test = RouteTest {
                     monitor,
@@ -159,11 +184,23 @@ impl RoutesCommand {
                     verdict: None,
                     scope: None,
                     subject: parse_optional_argument("subject", subject.as_deref())?,
-                    at: parse_optional_argument("at", at.as_deref())?,
+                    at: parse_optional_argument(
+                        "at",
+                        at.as_deref().map(times::expand_future).as_deref(),
+                    )?,
                 };
                 let response = client()?.post("routes/test", &test).await?;
                 output.print(&response, |result| {
                     print::line(&describe_recipients(result));
+                    for route in result.routes.iter().filter(|route| route.matches) {
+                        if let Some(on_call) = &route.on_call {
+                            print::stderr_line(&format!(
+                                "{}: {}",
+                                route.name,
+                                describe_on_call(on_call)
+                            ));
+                        }
+                    }
                     describe_suppressions(result).for_each(|note| print::stderr_line(&note));
                 })
             }

@@ -264,7 +264,7 @@ pub(crate) async fn patch_selected<R: Resource>(
         if selection.dry_run {
             changes::print_dry_run(&name, &client.get(&path).await?, patch, Output::default());
         } else {
-            print_saved(&name, &client.patch(&path, patch).await?);
+            print_saved(&name, &decode_and_warn(&client.patch(&path, patch).await?)?);
         }
     }
     Ok(())

@@ -55,6 +55,8 @@ const SHORTCUTS: &[(&str, &str)] = &[
     ("monitors backtest", "backtest"),
     ("monitors show -l", "monitors list -l"),
     ("monitors show --label", "monitors list --label"),
+    ("oncall", "routes on-call"),
+    ("on-call", "routes on-call"),
     ("agents create", "regions enrol"),
     ("agents add", "regions enrol"),
     ("agents enrol", "regions enrol"),

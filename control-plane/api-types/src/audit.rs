@@ -33,11 +33,6 @@ auditable! {
         created_at, updated_at, source,
     }
 }
-auditable! {
-    Route {
-        id, name, matches, channels, escalate, hours, revision, created_at, updated_at, source,
-    }
-}
 auditable!(SmtpSettings { source, host, port, security, username, from });
 auditable!(Silence { comment, incident_id, shared });
 auditable! {
@@ -54,6 +49,30 @@ auditable! {
     Suppression {
         id, matchers, unknown_monitors, state, starts_at, ends_at, created_by, created_at, revision,
         updated_at, source,
+    }
+}
+
+/// Includes the channel that is on call, so that every diff shows if an edit changes it.
+impl Auditable for Route {
+    fn audit_fields(&self) -> Value {
+        let Self {
+            id: _,
+            name: _,
+            matches: _,
+            channels: _,
+            escalate: _,
+            hours: _,
+            rotation: _,
+            on_call,
+            revision: _,
+            created_at: _,
+            updated_at: _,
+            source: _,
+        } = self;
+        let shift = on_call.as_ref().and_then(|on_call| on_call.current.as_ref());
+        let mut fields = json!(self);
+        fields["on_call"] = json!(shift.map(|shift| &shift.channel));
+        fields
     }
 }
 

@@ -7,6 +7,7 @@ use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
+use hyperverge_control_core::notification::rotation::{self, Rotation};
 use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -35,6 +36,13 @@ pub struct Route {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Hours>))]
     pub hours: Embedded<Vec<Hours>>,
+    /// Omitted if the route has no on-call rotation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Rotation>))]
+    pub rotation: Option<Embedded<Rotation>>,
+    /// The rotation's current and next shifts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_call: Option<OnCall>,
     /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
@@ -43,6 +51,55 @@ pub struct Route {
     /// Omitted if the route was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
+}
+
+/// Who is on call in a route's rotation.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct OnCall {
+    /// Null before the rotation starts.
+    pub current: Option<Shift>,
+    /// The next shift of a different channel. Null if there is no other enabled channel.
+    pub next: Option<Shift>,
+    /// The channel that is notified after `escalate_after`.
+    pub escalates_to: Option<String>,
+}
+
+/// An uninterrupted period in which one channel is on call.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Shift {
+    pub channel: String,
+    pub from: Timestamp,
+    /// Null if no other channel will take over.
+    pub until: Option<Timestamp>,
+}
+
+impl From<rotation::OnCall> for OnCall {
+    fn from(rotation::OnCall { current, next, escalates_to }: rotation::OnCall) -> Self {
+        let convert = |rotation::Shift { channel, from, until }| Shift {
+            channel,
+            from: from.into(),
+            until: until.map(Timestamp::from),
+        };
+        Self { current: current.map(convert), next: next.map(convert), escalates_to }
+    }
+}
+
+/// A request to put a channel on call for a while.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewOverride {
+    #[serde(deserialize_with = "slugs")]
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Slug, example = "ben"))]
+    pub channel: String,
+    /// Defaults to now. A time without an offset is in the rotation's time zone.
+    #[cfg_attr(feature = "openapi", schema(example = "2027-01-12T18:00"))]
+    pub from: Option<String>,
+    /// Defaults to the end of the shift that contains `from`.
+    #[cfg_attr(feature = "openapi", schema(example = "2027-01-13T09:00"))]
+    pub until: Option<String>,
 }
 
 /// The conditions under which a route matches an incident. All conditions must be met.
@@ -91,7 +148,7 @@ pub struct RouteTest {
     /// `channel`, `secret` or `latency`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<SubjectKind>,
-    /// The incident's start time, which affects routes with `hours`. Defaults to now.
+    /// The incident's start time, which affects routes with `hours` or a `rotation`. Defaults to now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<Timestamp>,
 }
@@ -164,6 +221,9 @@ pub struct RouteOutcome {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
     pub escalate: Embedded<Vec<EscalationStep>>,
+    /// The shifts at the tested time. `channels` and `escalate` include the rotation's channels.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_call: Option<OnCall>,
 }
 
 /// The set of channels that would be notified.

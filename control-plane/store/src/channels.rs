@@ -9,6 +9,7 @@ use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Template
 use hyperverge_control_core::paging::{ChannelTarget, RecipientResolver};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
+use std::collections::BTreeSet;
 
 /// A stored notification channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -294,7 +295,7 @@ pub async fn load_recipient_resolver(
 
     let channels = channels.collect();
     let routes = super::routes::list_all(tx, organisation_id).await?;
-    Ok(RecipientResolver { channels, routes, evaluated_at: now })
+    Ok(RecipientResolver::new(channels, routes, now))
 }
 
 /// Disables a channel whose receiver no longer exists.
@@ -308,8 +309,21 @@ pub async fn disable(
             revision = revision + 1, updated_at = $4
         WHERE organisation_id = $1 AND id = $2 AND state = 'active'";
     let now = tx.now().await?;
-    tx.execute(SQL, params![organisation_id, id, reason, now]).await?;
+    if tx.execute(SQL, params![organisation_id, id, reason, now]).await? == 1 {
+        // If the channel was on call, the next one must hear about its open incidents.
+        super::alerts::marks::enqueue_open_incidents(tx, organisation_id).await?;
+    }
     Ok(())
+}
+
+/// Returns the names of the organisation's enabled channels.
+pub async fn enabled_names(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<BTreeSet<String>, StoreError> {
+    const SQL: &str = "SELECT name FROM channels WHERE organisation_id = $1 AND state = 'active'";
+    let names = tx.fetch_as(SQL, params![organisation_id], |row| row.get("name")).await?;
+    Ok(names.into_iter().collect())
 }
 
 /// Updates the channel's health after a delivery attempt.

@@ -24,10 +24,10 @@ pub const ROUTES: Table<StoredRoute> = Table {
     newest_first: false,
     count: "SELECT COUNT(*) AS found FROM routes WHERE organisation_id = $1",
     insert: "INSERT INTO routes (organisation_id, id, name, matches, channels, revision,
-            created_at, updated_at, escalate, hours)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
+            created_at, updated_at, escalate, hours, rotation)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
     update: "UPDATE routes SET name = $3, matches = $4, channels = $5, revision = $6,
-            created_at = $7, updated_at = $8, escalate = $9, hours = $10
+            created_at = $7, updated_at = $8, escalate = $9, hours = $10, rotation = $11
         WHERE organisation_id = $1 AND id = $2",
     read: route_from_row,
 };
@@ -54,9 +54,11 @@ pub async fn referencing_channel(
     organisation_id: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(RouteId, String)>, StoreError> {
+    let now = tx.now().await?;
     let matching_routes =
         load_stored_routes(tx, organisation_id).await?.into_iter().filter(|row| {
-            row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
+            let mut names = row.route.channel_lists(now).into_iter().flat_map(|(_, names)| names);
+            names.any(|name| name == channel)
         });
     Ok(matching_routes.map(|row| (row.id, row.route.name)).collect())
 }
@@ -75,7 +77,7 @@ pub async fn delete(
 fn route_from_row(row: &Row) -> Result<StoredRoute, StoreError> {
     let route = from_row!(row => Route {
         get: name;
-        json: matcher = "matches", channels, escalate, hours;
+        json: matcher = "matches", channels, escalate, hours, rotation;
     });
     Ok(from_row!(row => StoredRoute {
         get: id, revision, created_at, updated_at;
@@ -111,7 +113,8 @@ impl Record for StoredRoute {
             params![self.id, &self.route.name, matches, channels, revision, created_at, updated_at];
         values.extend(params![
             to_json_column("escalate", &self.route.escalate)?,
-            to_json_column("hours", &self.route.hours)?
+            to_json_column("hours", &self.route.hours)?,
+            to_json_column("rotation", &self.route.rotation)?
         ]);
         Ok(values)
     }

@@ -117,6 +117,14 @@ fn incident_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/board", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/board/page", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/deliveries", Viewer, no_body, 200),
+        // The fixture's route has no rotation.
+        case(
+            post.clone(),
+            "/api/v1/routes/{id}/overrides",
+            Editor,
+            || json!({ "channel": "ops" }),
+            409,
+        ),
         case(get.clone(), "/api/v1/expirations", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/alert-counts", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/monitors/{id}/revisions", Viewer, no_body, 200),

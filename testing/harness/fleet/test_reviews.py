@@ -109,8 +109,12 @@ class Reviews(ShellCase):
         self.shell("hyperverge monitors revert shop")
         monitor = self.api.call("GET", "monitors/shop")
         self.assertEqual((monitor["interval"], monitor["notify"]), ("4s", ["pager"]))
-        self.shell("hyperverge monitors edit shop --notify hook && hyperverge channels delete pager")
-        self.assertIn("does not exist", self.shell("hyperverge monitors revert shop --dry-run", 5).stderr)
+        self.shell(
+            "hyperverge monitors edit shop --notify hook && hyperverge channels delete pager"
+        )
+        self.assertIn(
+            "does not exist", self.shell("hyperverge monitors revert shop --dry-run", 5).stderr
+        )
 
     def test_cli_on_sqlite(self):
         self.check_cli()

@@ -90,6 +90,7 @@ impl Summary {
             ("escalations that an acknowledgement had to stop", on_call.stopped_escalations),
             ("group messages checked for other teams' monitors", on_call.group_messages),
             ("outages interrupted by a fault of HyperVerge", on_call.interrupted_outages),
+            ("handovers during an outage", on_call.handovers),
         ] {
             writeln!(f, "| {label} | {count} |")?;
         }

@@ -5,6 +5,7 @@ use hyperverge_control_core::ids::{IncidentId, StatusPageId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::suppression::{Suppression, SuppressionKind};
 use hyperverge_control_core::people::teams::Ownership;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::api_tokens::ApiToken;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::incidents::Incident;
@@ -122,7 +123,7 @@ impl Owned for StoredRoute {
     }
 
     fn references(&self) -> BTreeSet<Reference> {
-        let lists = self.route.channel_lists();
+        let lists = self.route.channel_lists(Timestamp::MIN).into_iter();
         lists.flat_map(|(_, names)| by_name(Reference::Channel, names)).collect()
     }
 }

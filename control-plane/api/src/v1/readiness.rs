@@ -69,6 +69,7 @@ async fn check_channels(
         routes: hyperverge_control_store::routes::list_all(tx, organisation).await?,
         monitors: enabled.to_vec(),
         objectives: objectives.iter().map(|objective| &objective.spec).collect(),
+        now: tx.now().await?,
     };
     Ok(routing.assess())
 }

@@ -1,7 +1,7 @@
 // The form for creating or editing an alert route.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { api, byId } from "../api/client";
+import { answer, api, byId } from "../api/client";
 import { defaultLabels } from "../api/me";
 import {
   type EscalationStep,
@@ -20,6 +20,8 @@ import { Form, type Problems } from "../parts/form";
 import { CheckboxGroup, LOCAL_ZONE, TextField, TimeZoneField } from "../parts/inputs";
 import { ChannelPicker, LabelPicker, MatchingMonitors } from "../parts/resource-pickers";
 import { FieldList } from "../parts/field-list";
+import { did } from "../parts/undo";
+import { ROTATION_FIELDS, RotationFields } from "./rotation-fields";
 import { ManagedAsCodeNotice } from "../settings/sources";
 
 export const SCOPE_LABELS: Record<Scope, string> = {
@@ -192,9 +194,10 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
   const { escalate = [], hours = [] } = draft;
 
   const handleSubmit = async (): Promise<void> => {
-    await (route
-      ? api.PUT("/routes/{id}", { ...byId(route.id), body: draft })
-      : api.POST("/routes", { body: draft }));
+    const saved: Route & { warnings?: string[] } = route
+      ? await answer(api.PUT("/routes/{id}", { ...byId(route.id), body: draft }))
+      : await answer(api.POST("/routes", { body: draft }));
+    if (saved.warnings?.length) did(saved.warnings.join(" "));
     close();
   };
 
@@ -202,6 +205,7 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
     "name",
     "channels",
     "match.labels",
+    ...ROTATION_FIELDS,
     ...escalate.flatMap((_, index) =>
       ["after", "channels"].map((field) => `escalate[${index}].${field}`),
     ),
@@ -242,6 +246,11 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
               problems={problems}
               value={draft.match ?? {}}
               change={(match) => change({ match })}
+            />
+            <RotationFields
+              problems={problems}
+              value={draft.rotation}
+              change={(rotation) => change({ rotation })}
             />
             <EscalationFields
               problems={problems}

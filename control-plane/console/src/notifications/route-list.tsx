@@ -11,6 +11,7 @@ import { useAddForm } from "../parts/use-add-form";
 import { Action } from "../parts/form";
 import { Card, Nothing } from "../parts/page";
 import { MatchingMonitors } from "../parts/resource-pickers";
+import { OverrideForm, OverrideList, describeOnCall } from "./on-call";
 import { DAY_LABELS, RouteForm, SCOPE_LABELS, SUBJECT_LABELS } from "./route-form";
 import { RouteTester, describeEscalationStep } from "./route-tester";
 
@@ -49,6 +50,8 @@ const describeHours = ({ on = [], from, until, time_zone }: RouteHours): string 
 
 function RouteRow({ route, reload }: { route: Route; reload: () => void }): JSX.Element {
   const [isEditing, setEditing] = useState(false);
+  const [isOverriding, setOverriding] = useState(false);
+  const { rotation, on_call: onCall } = route;
 
   const remove = async (): Promise<void> => {
     await api.DELETE("/routes/{id}", byId(route.id));
@@ -58,6 +61,14 @@ function RouteRow({ route, reload }: { route: Route; reload: () => void }): JSX.
   const { labels = {}, subject = [] } = route.match;
   const isForMonitors = subject.length === 0 || subject.includes("monitor");
   const details = [
+    ...(rotation?.escalate_after && onCall?.escalates_to
+      ? [
+          describeEscalationStep({
+            after: rotation.escalate_after,
+            channels: [onCall.escalates_to],
+          }),
+        ]
+      : []),
     ...(route.escalate ?? []).map(describeEscalationStep),
     ...(route.hours ?? []).map(describeHours),
   ];
@@ -75,13 +86,25 @@ function RouteRow({ route, reload }: { route: Route; reload: () => void }): JSX.
       </div>
       <span class="grow">
         Notifies <b>{route.channels.join(", ")}</b>{" "}
+        {onCall && <b class="message">{describeOnCall(onCall)}</b>}
         {details.map((text) => (
           <small key={text} class="message">
             {text}
           </small>
         ))}
+        {rotation && <OverrideList route={route} rotation={rotation} reload={reload} />}
       </span>
       <span class="inline">
+        {rotation && mayEdit(route.match.labels?.team) && (
+          <button
+            type="button"
+            class="button small"
+            aria-expanded={isOverriding}
+            onClick={() => setOverriding(!isOverriding)}
+          >
+            Override
+          </button>
+        )}
         {mayEdit(route.match.labels?.team) && (
           <button
             type="button"
@@ -102,6 +125,15 @@ function RouteRow({ route, reload }: { route: Route; reload: () => void }): JSX.
           Delete
         </Action>
       </span>
+      {isOverriding && (
+        <OverrideForm
+          route={route}
+          close={() => {
+            setOverriding(false);
+            reload();
+          }}
+        />
+      )}
       {isEditing && (
         <RouteForm
           route={route}

@@ -17,6 +17,7 @@ import { duration, full } from "../time";
 import { Field, Form } from "../parts/form";
 import { LOCAL_ZONE, SelectField } from "../parts/inputs";
 import { LabelPicker, MonitorPicker } from "../parts/resource-pickers";
+import { describeOnCall } from "./on-call";
 import { SCOPE_LABELS, SUBJECT_LABELS } from "./route-form";
 
 export const describeEscalationStep = ({ after, channels }: EscalationStep): string =>
@@ -69,6 +70,7 @@ function Recipients({
           {route.matches
             ? `matches: ${[route.channels.join(", "), ...(route.escalate ?? []).map(describeEscalationStep)].join("; ")}`
             : `does not match: ${route.reasons.join("; ")}`}
+          {route.matches && route.on_call && `. ${describeOnCall(route.on_call)}`}
         </p>
       ))}
     </div>

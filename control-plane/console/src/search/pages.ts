@@ -11,7 +11,7 @@ const KEYWORDS_BY_PATH: Record<(typeof PAGE_SHORTCUTS)[number][2], string> = {
   "/regions": "region, compare, compare regions, location, locations, latency",
   "/objectives": "SLO, SLA, objective, objectives, error budget, burn rate",
   "/reports": "report, availability, CSV, PDF, export",
-  "/notifications": `notification, alert, alerts, alerting, channel, channels, route, routes, on-call, integration, integrations, dead letters, failed notifications, message template, email, mail, Teams, SMS, Twilio, Opsgenie, ${Object.values(NAMES).join(", ")}`,
+  "/notifications": `notification, alert, alerts, alerting, channel, channels, route, routes, on-call, rotation, shift, override, integration, integrations, dead letters, failed notifications, message template, email, mail, Teams, SMS, Twilio, Opsgenie, ${Object.values(NAMES).join(", ")}`,
   "/maintenance":
     "silence, silences, mute, snooze, suppress, window, maintenance window, planned work, scheduled maintenance, scheduled downtime",
   "/status-pages": "status, status page, statuspage, public page, component, badge, RSS",

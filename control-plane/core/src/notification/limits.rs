@@ -81,6 +81,10 @@ pub const MAX_DELIVERY_QUEUE_ROWS: usize = 200;
 pub const MAX_ROUTE_CHANNELS: usize = 32;
 /// Maximum number of time spans in a route's `hours`.
 pub const MAX_ROUTE_HOURS: usize = 32;
+/// Maximum length of a shift in an on-call rotation, in days.
+pub const MAX_SHIFT_DAYS: i64 = 365;
+/// Maximum number of overrides per rotation.
+pub const MAX_ROTATION_OVERRIDES: usize = 100;
 /// Maximum number of escalation steps per route.
 pub const MAX_ESCALATION_STEPS: usize = 10;
 /// Minimum interval between reminders.

@@ -17,6 +17,7 @@ pub mod limits;
 pub mod month_day;
 pub mod name_changes;
 pub mod repeat;
+pub mod rotation;
 pub mod route;
 pub mod smtp;
 pub mod suppression;

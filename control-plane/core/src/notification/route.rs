@@ -13,7 +13,9 @@
 use super::escalation::{self, EscalationStep};
 use super::hours::{self, Hours};
 use super::labels::{self, LabelMismatch, Labels, TEAM_LABEL};
-use super::limits::MAX_ROUTE_CHANNELS;
+use super::limits::{MAX_ESCALATION_STEPS, MAX_ROTATION_OVERRIDES, MAX_ROUTE_CHANNELS};
+use super::name_changes::replace_name;
+use super::rotation::{OnCall, Rotation, Schedule, Shift};
 use crate::correlation::{Scope, Verdict};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
@@ -78,6 +80,18 @@ pub struct Route {
     /// The hours during which the route applies. An empty list means always.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hours: Vec<Hours>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rotation: Option<Rotation>,
+}
+
+/// A route as it applies at one moment.
+#[derive(Debug, Clone)]
+pub struct ActiveRoute {
+    /// The route, whose channels and escalation steps include those of its rotation.
+    pub route: Route,
+    /// When the route's hours or the current shift started, which restarts escalation.
+    pub since: Timestamp,
+    pub shift: Option<Shift>,
 }
 
 /// The conditions that an incident must meet to match a route. All fields must match.
@@ -168,6 +182,7 @@ impl Route {
         problems.extend(validate_channel_names(&self.channels, "channels"));
         problems.extend(escalation::validate(&self.escalate));
         problems.extend(hours::validate(&self.hours));
+        problems.extend(self.rotation.iter().flat_map(Rotation::validate));
         problems
     }
 
@@ -181,18 +196,83 @@ impl Route {
         }
     }
 
-    /// Returns the next time after `now` at which the route may become active or inactive.
-    pub fn next_change(&self, now: Timestamp) -> Option<Timestamp> {
-        hours::next_change(&self.hours, now)
+    /// Returns who is on call, if the route has a rotation.
+    pub fn on_call(&self, now: Timestamp, is_enabled: impl Fn(&str) -> bool) -> Option<OnCall> {
+        Some(Schedule::new(self.rotation.as_ref()?, is_enabled)?.on_call(now))
     }
 
-    /// Returns each of the route's channel lists, including those of escalation steps, with its
-    /// field path.
-    pub fn channel_lists(&self) -> impl Iterator<Item = (String, &[String])> {
-        let steps = self.escalate.iter().enumerate();
-        let steps =
-            steps.map(|(index, step)| (format!("escalate[{index}].channels"), &*step.channels));
-        [("channels".to_owned(), &*self.channels)].into_iter().chain(steps)
+    /// Returns the route as it applies at `now`, or `None` outside its hours.
+    pub fn resolve(
+        &self,
+        now: Timestamp,
+        is_enabled: impl Fn(&str) -> bool,
+    ) -> Option<ActiveRoute> {
+        let since = self.active_since(now)?;
+        let mut route = self.clone();
+        let escalate_after = route.rotation.take().and_then(|rotation| rotation.escalate_after);
+        let Some(OnCall { current: Some(shift), escalates_to, .. }) = self.on_call(now, is_enabled)
+        else {
+            return Some(ActiveRoute { route, since, shift: None });
+        };
+
+        if !route.channels.contains(&shift.channel) {
+            route.channels.push(shift.channel.clone());
+        }
+        if let Some((after, channel)) = escalate_after.zip(escalates_to) {
+            match route.escalate.binary_search_by_key(&after, |step| step.after) {
+                Ok(index) => route.escalate[index].channels.push(channel),
+                Err(index) => {
+                    route.escalate.insert(index, EscalationStep { after, channels: vec![channel] });
+                }
+            }
+        }
+        Some(ActiveRoute { route, since: since.max(shift.from), shift: Some(shift) })
+    }
+
+    /// Returns the next time after `now` at which [`Self::resolve`] may give another result.
+    pub fn next_change(&self, now: Timestamp) -> Option<Timestamp> {
+        let schedule =
+            self.rotation.as_ref().and_then(|rotation| Schedule::new(rotation, |_| true));
+        let next_shift = schedule.and_then(|schedule| schedule.next_boundary(now));
+        hours::next_change(&self.hours, now).into_iter().chain(next_shift).min()
+    }
+
+    /// Returns `true` if the route escalates at any time.
+    pub fn has_escalations(&self) -> bool {
+        !self.escalate.is_empty()
+            || self.rotation.as_ref().is_some_and(|rotation| rotation.escalate_after.is_some())
+    }
+
+    /// Returns each list of channels that the route can notify from `now` on, with its field path.
+    pub fn channel_lists(&self, now: Timestamp) -> Vec<(String, &[String])> {
+        let mut lists = vec![("channels".to_owned(), &*self.channels)];
+        for (index, step) in self.escalate.iter().enumerate().take(MAX_ESCALATION_STEPS) {
+            lists.push((format!("escalate[{index}].channels"), &step.channels));
+        }
+        let Some(rotation) = &self.rotation else { return lists };
+        lists.push(("rotation.channels".to_owned(), &rotation.channels));
+        for (index, entry) in rotation.overrides().iter().enumerate().take(MAX_ROTATION_OVERRIDES) {
+            if !rotation.has_ended(entry, now) {
+                let field = format!("rotation.overrides[{index}].channel");
+                lists.push((field, std::slice::from_ref(&entry.channel)));
+            }
+        }
+        lists
+    }
+
+    /// Replaces every reference to a renamed channel.
+    pub fn rename_channel(&mut self, old_name: &str, new_name: &str) {
+        replace_name(&mut self.channels, old_name, new_name);
+        for step in &mut self.escalate {
+            replace_name(&mut step.channels, old_name, new_name);
+        }
+        let Some(rotation) = &mut self.rotation else { return };
+        replace_name(&mut rotation.channels, old_name, new_name);
+        for entry in
+            rotation.overrides.iter_mut().flatten().filter(|entry| entry.channel == old_name)
+        {
+            new_name.clone_into(&mut entry.channel);
+        }
     }
 }
 

@@ -5,8 +5,8 @@ use crate::correlation::{Scope, Verdict};
 use crate::ids::{ChannelId, IncidentId};
 use crate::incident::{Incident, severity};
 use crate::notification::route::{
-    IncidentAttributes, NO_ROUTE_REASON, Recipients, Route, matching_routes, select_recipients,
-    team_channels,
+    ActiveRoute, IncidentAttributes, NO_ROUTE_REASON, Recipients, Route, matching_routes,
+    select_recipients, team_channels,
 };
 use crate::people::teams::TEAM_LABEL;
 use crate::subject::SubjectKind;
@@ -69,12 +69,35 @@ impl MonitorRouting {
 #[derive(Debug, Clone, Default)]
 pub struct RecipientResolver {
     pub channels: BTreeMap<ChannelId, ChannelTarget>,
-    pub routes: Vec<Route>,
-    /// The time at which the routes' active hours are evaluated.
-    pub evaluated_at: Timestamp,
+    pub(super) routes: Vec<Route>,
+    /// The routes that apply at the time given to [`Self::advance_to`].
+    pub(super) active: Vec<ActiveRoute>,
 }
 
 impl RecipientResolver {
+    pub fn new(
+        channels: BTreeMap<ChannelId, ChannelTarget>,
+        routes: Vec<Route>,
+        now: Timestamp,
+    ) -> Self {
+        let mut resolver = Self { channels, routes, active: Vec::new() };
+        resolver.advance_to(now);
+        resolver
+    }
+
+    /// Evaluates the routes' hours and rotations at `now`.
+    pub(super) fn advance_to(&mut self, now: Timestamp) {
+        let is_enabled = |name: &str| {
+            self.channels.values().any(|channel| channel.name == name && !channel.is_disabled)
+        };
+        self.active =
+            self.routes.iter().filter_map(|route| route.resolve(now, is_enabled)).collect();
+    }
+
+    pub fn has_escalations(&self) -> bool {
+        self.routes.iter().any(Route::has_escalations)
+    }
+
     /// Returns the channels that a notification about `incident` would currently be sent to.
     pub(super) fn channels_for_incident(
         &self,
@@ -205,8 +228,9 @@ impl RecipientResolver {
         self.channels_by_name(&fallback_names).collect()
     }
 
-    pub(super) fn active_routes(&self) -> impl Iterator<Item = &Route> {
-        self.routes.iter().filter(|route| route.active_since(self.evaluated_at).is_some())
+    /// Returns the routes that currently apply, with their on-call channels.
+    pub fn active_routes(&self) -> impl Iterator<Item = &Route> {
+        self.active.iter().map(|active| &active.route)
     }
 
     pub(super) fn is_per_incident(&self, channel: ChannelId) -> bool {
@@ -314,11 +338,11 @@ mod tests {
         let route = json!({
             "name": "shop", "match": { "labels": { "team": "shop" } }, "channels": ["channel-2"],
         });
-        RecipientResolver {
-            channels: channels.collect(),
-            routes: vec![serde_json::from_value(route).unwrap()],
-            evaluated_at: ts(0),
-        }
+        RecipientResolver::new(
+            channels.collect(),
+            vec![serde_json::from_value(route).unwrap()],
+            ts(0),
+        )
     }
 
     #[test]

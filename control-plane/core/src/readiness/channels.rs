@@ -8,6 +8,7 @@ use crate::notification::route::{
 };
 use crate::objective::ObjectiveSpec;
 use crate::subject::SubjectKind;
+use crate::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,6 +39,7 @@ pub struct AlertRouting<'a> {
     /// The enabled monitors.
     pub monitors: Vec<&'a MonitorSpec>,
     pub objectives: Vec<&'a ObjectiveSpec>,
+    pub now: Timestamp,
 }
 
 /// The names of unusable channels, and of whatever sends alerts to them.
@@ -124,7 +126,8 @@ impl AlertRouting<'_> {
     }
 
     fn find_unusable_in_route<'r>(&self, route: &'r Route) -> Vec<&'r String> {
-        route.channel_lists().flat_map(|(_, names)| self.find_unusable(names)).collect()
+        let lists = route.channel_lists(self.now).into_iter();
+        lists.flat_map(|(_, names)| self.find_unusable(names)).collect()
     }
 
     /// Returns the channels that need attention, among channels that are notified together.

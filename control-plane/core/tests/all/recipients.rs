@@ -393,6 +393,7 @@ fn arb_route() -> impl Strategy<Value = Route> {
         channels,
         escalate: Vec::new(),
         hours: Vec::new(),
+        rotation: None,
     })
 }
 

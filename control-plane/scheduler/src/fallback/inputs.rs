@@ -77,8 +77,11 @@ impl Snapshot {
         for channel in &mut channels {
             channel.signing.previous_until.take_if(|until| *until <= now);
         }
-        let mut active_routes = routes::list_all(tx, organisation_id).await?;
-        active_routes.retain(|route| route.active_since(now).is_some());
+        let enabled = channels::enabled_names(tx, organisation_id).await?;
+        let routes = routes::list_all(tx, organisation_id).await?;
+        let resolve =
+            |route: &Route| Some(route.resolve(now, |name| enabled.contains(name))?.route);
+        let active_routes = routes.iter().filter_map(resolve).collect();
 
         let settings = OrganisationInputs {
             channels,

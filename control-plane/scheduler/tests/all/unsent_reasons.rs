@@ -23,6 +23,7 @@ impl ApiFixture {
             channels: vec!["team".to_owned()],
             escalate: Vec::new(),
             hours: Vec::new(),
+            rotation: None,
         };
         let id = clock::new_id();
         let revision = 1;

@@ -44,7 +44,7 @@ pub fn load_alerts(
             suppressions::list_in_range(tx, organisation_id, &inclusive_range).await?;
         load_context(tx, organisation_id, &mut snapshot, times.start).await?;
         load_group_context(tx, organisation_id, &mut snapshot).await?;
-        if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
+        if recipients.has_escalations() {
             load_escalation_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
         }
         Ok((snapshot, marks, recipients))

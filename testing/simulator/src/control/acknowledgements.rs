@@ -78,7 +78,7 @@ fn link_members(
 ) -> Vec<IncidentId> {
     let incidents = alerts::with_related_incidents(db, [uuid_to_number(key.lead)].into());
     let snapshot = alerts::load_snapshot(db, topology, &incidents, now);
-    let coverage = link_coverage(&snapshot, &paging::recipient_resolver(topology), key);
+    let coverage = link_coverage(&snapshot, &paging::recipient_resolver(topology, now), key);
     coverage.incidents.iter().map(|incident| uuid_to_number(incident.id)).collect()
 }
 

@@ -100,7 +100,7 @@ fn write_plan(
     events: &mut Vec<ControlEvent>,
 ) {
     let now = run.planned_at;
-    let recipients = &paging::recipient_resolver(topology);
+    let recipients = &paging::recipient_resolver(topology, now);
     let existing_groups =
         db.groups.iter().map(|(_, group)| ((group.lead_incident_id, group.quiet), group.id));
     let existing_groups = existing_groups.filter(|_| !plan.new_groups.is_empty()).collect();

@@ -330,7 +330,7 @@ pub(super) fn count_monitors_by_cause(
     count_population(&causes, &population, &failing_monitors)
 }
 
-pub(super) fn recipient_resolver(topology: &Topology) -> RecipientResolver {
+pub(super) fn recipient_resolver(topology: &Topology, now: Timestamp) -> RecipientResolver {
     let channels = topology.channels.iter().enumerate().map(|(index, name)| {
         let name = name.clone();
         let is_default = index == 0;
@@ -339,11 +339,7 @@ pub(super) fn recipient_resolver(topology: &Topology) -> RecipientResolver {
             ChannelTarget { name, is_default, is_human_facing: true, ..ChannelTarget::default() },
         )
     });
-    RecipientResolver {
-        channels: channels.collect(),
-        routes: topology.routes.clone(),
-        evaluated_at: Timestamp::UNIX_EPOCH,
-    }
+    RecipientResolver::new(channels.collect(), topology.routes.clone(), now)
 }
 
 /// Returns an incident's delivery status. Simulated receivers accept every message immediately.

@@ -31,7 +31,31 @@ pub(super) fn situation(number: u64, random: &mut Random) -> Value {
     let mut file = generate(start, random);
     file["regions"] = json!(REGIONS[..random.between(1, 3).unsigned_abs() as usize]);
     file["channels"] = json!(["default", "shop", "shop-manager", "billing", "billing-manager"]);
+    // Every third round of situations has a rotation.
+    if (number / SITUATIONS.len() as u64) % 3 == 1 && file["routes"].is_null() {
+        file["routes"] = json!([rotation_route(start, random)]);
+    }
     file
+}
+
+/// Returns a route for all monitors, with a handover shortly before or during the first fault.
+fn rotation_route(start: i64, random: &mut Random) -> Value {
+    let handover = start + random.between(-30, 200);
+    let shift_days = random.between(1, 7);
+    // Simulated runs start at midnight on 1 January 2026.
+    let day = 32 - shift_days * random.between(1, 4);
+    let channels = &["shop", "shop-manager", "billing-manager"]
+        [..random.between(2, 3).unsigned_abs() as usize];
+    let mut rotation = json!({
+        "channels": channels,
+        "every": format!("{shift_days}d"),
+        "starts": format!("2025-12-{day:02}T00:{:02}:{:02}Z", handover / 60, handover % 60),
+        "time_zone": "UTC",
+    });
+    if random.chance(0.4) {
+        rotation["escalate_after"] = seconds(random.between(70, 150)).into();
+    }
+    json!({ "name": "on-call", "channels": ["default"], "rotation": rotation })
 }
 
 pub(super) fn monitor(name: &str) -> Value {

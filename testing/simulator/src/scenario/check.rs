@@ -186,7 +186,9 @@ fn check_routes(scenario: &Scenario, errors: &mut ValidationErrors) {
         let mut earlier_routes = scenario.routes[..index].iter();
         let is_unique = !earlier_routes.any(|other| other.name == route.name);
         errors.ensure(is_unique, format!("{path}.name"), "must be given once");
-        errors.ensure_known(route.channels.iter(), &channels, &format!("{path}.channels"));
+        for (field, names) in route.channel_lists(Timestamp::MIN) {
+            errors.ensure_known(names.iter(), &channels, &format!("{path}.{field}"));
+        }
     }
 }
 

@@ -131,10 +131,7 @@ pub(super) async fn propagate_rename(
     for (id, _) in referrers.routes {
         let Some(old_row) = ROUTES.lock(ctx.tx, organisation, id).await? else { continue };
         let mut row = old_row.clone();
-        replace_name(&mut row.route.channels, old_name, new_name);
-        for step in &mut row.route.escalate {
-            replace_name(&mut step.channels, old_name, new_name);
-        }
+        row.route.rename_channel(old_name, new_name);
         table::save_revision::<types::Route>(ctx, old_row, row).await?;
     }
 

@@ -2,6 +2,7 @@
 
 use super::{KIND, fallback, references, secrets};
 use crate::resource::{Context, Input, IssuedSecret, Saved, Stored, Writable, match_header_case};
+use crate::v1::routes::describe_handovers;
 use crate::{Problem, limits, teams};
 use hyperverge_api_types::{self as types, NewChannel};
 use hyperverge_control_base::clock;
@@ -105,10 +106,17 @@ impl Writable for types::Channel {
         }
     }
 
-    async fn finish(_: &mut Context<'_>, saved: &mut Saved<Self>) -> Result<Vec<String>, Problem> {
+    async fn finish(
+        ctx: &mut Context<'_>,
+        saved: &mut Saved<Self>,
+    ) -> Result<Vec<String>, Problem> {
         let warning = "the team cannot change this channel while it is a default channel";
         let is_unavailable = saved.view.default && saved.view.team.is_some();
-        Ok(Vec::from_iter(is_unavailable.then(|| warning.to_owned())))
+        let mut warnings = Vec::from_iter(is_unavailable.then(|| warning.to_owned()));
+        if saved.changes.get("enabled").is_some_and(|change| change[0].is_boolean()) {
+            warnings.extend(describe_handovers(ctx, &saved.view.name).await?);
+        }
+        Ok(warnings)
     }
 }
 

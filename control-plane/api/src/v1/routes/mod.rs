@@ -1,12 +1,15 @@
 //! Endpoints for notification routes, which send incidents to channels in addition to those listed
 //! by the monitor.
 
+mod on_call;
 mod test;
+
+pub(super) use on_call::describe_handovers;
 
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Schemas, SourceFilter, Stored,
-    Writable,
+    Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Saved, Schemas, SourceFilter,
+    Stored, Writable,
 };
 use crate::v1::channels::lock_referenced_channels;
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
@@ -15,10 +18,10 @@ use hyperverge_api_types::inputs;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::escalation::EscalationStep;
 use hyperverge_control_core::notification::hours::Hours;
-use hyperverge_control_core::notification::limits::MAX_ESCALATION_STEPS;
+use hyperverge_control_core::notification::rotation::Rotation;
 use hyperverge_control_core::notification::route::{Route, RouteMatcher};
 use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
-use hyperverge_control_store::{Table, names};
+use hyperverge_control_store::{Table, channels, names};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
@@ -31,9 +34,11 @@ pub(super) const KIND: Kind = Kind {
     file_kind: "Route",
     names: Some(&names::ROUTES),
     post_paths: &["test"],
-    read_only_fields: &["source"],
+    read_only_fields: &["source", "on_call"],
     kept_by_apply: &["channels"],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["match", "escalate", "hours"] },
+    patch_style: PatchStyle::ReplaceIgnoringNull {
+        except: &["match", "escalate", "hours", "rotation"],
+    },
     after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
     ..Kind::new("/routes", "route", "notification")
 };
@@ -56,6 +61,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         )
         .into_router()
         .routes(routes!(test::test))
+        .routes(routes!(on_call::add_override))
 }
 
 /// A new route.
@@ -81,6 +87,9 @@ pub(crate) struct RouteBody {
     #[schema(max_items = 32)]
     #[serde(default)]
     hours: Vec<Hours>,
+    /// Channels that take turns to be notified, in addition to `channels`.
+    #[serde(default)]
+    rotation: Option<Rotation>,
 }
 
 impl Resource for types::Route {
@@ -93,12 +102,15 @@ impl Resource for types::Route {
     }
 
     fn has_live_state(&self) -> bool {
-        self.source.is_some()
+        self.source.is_some() || self.rotation.is_some()
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
         let owners = ctx.load_sources(Self::KIND, &rows).await?;
+        let enabled = channels::enabled_names(ctx.tx, ctx.organisation).await?;
         let to_response = |row: StoredRoute| Self {
+            on_call: row.route.on_call(ctx.now, |name| enabled.contains(name)).map(Into::into),
+            rotation: row.route.rotation.map(Into::into),
             id: row.id.as_uuid(),
             source: owners.get(&row.id).cloned(),
             name: row.route.name,
@@ -127,10 +139,18 @@ impl Writable for types::Route {
         old_row: Option<Self::Row>,
         input: Input<'_, Self>,
     ) -> Result<Stored<Self::Row>, Problem> {
-        let draft = input.draft.map(|RouteBody { name, matches, channels, escalate, hours }| {
+        let draft = input.draft.map(|body| {
+            let RouteBody { name, matches, channels, escalate, hours, mut rotation } = body;
+            // Swaps are usually made in the console, so a file that omits them must not erase them.
+            if let Some(rotation) = &mut rotation {
+                let stored = old_row.as_ref().and_then(|row| row.route.rotation.as_ref());
+                rotation.overrides.get_or_insert_with(|| {
+                    stored.map(Rotation::overrides).unwrap_or_default().to_vec()
+                });
+            }
             let types::RouteMatch { labels, severity, scope, subject } = matches;
             let matcher = RouteMatcher { labels, severity, scope, subject };
-            let route = Route { name, matcher, channels, escalate, hours };
+            let route = Route { name, matcher, channels, escalate, hours, rotation };
             match &old_row {
                 Some(old_row) => StoredRoute { route, ..*old_row },
                 None => StoredRoute {
@@ -143,6 +163,10 @@ impl Writable for types::Route {
             }
         });
         table::store::<Self>(ctx, old_row, draft).await
+    }
+
+    async fn finish(_: &mut Context<'_>, saved: &mut Saved<Self>) -> Result<Vec<String>, Problem> {
+        Ok(on_call::list_warnings(saved))
     }
 }
 
@@ -159,10 +183,13 @@ impl TableResource for types::Route {
         row: &Self::Row,
     ) -> Result<Vec<FieldProblem>, Problem> {
         let mut reference_errors = Vec::new();
-        let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
-        for (field, names) in lists {
-            reference_errors
-                .extend(lock_referenced_channels(ctx.tx, ctx.organisation, &field, names).await?);
+        for (field, names) in row.route.channel_lists(ctx.now) {
+            let errors = lock_referenced_channels(ctx.tx, ctx.organisation, &field, names).await?;
+            // An override has a single channel, so its field has no index.
+            let rename = |error: FieldProblem| {
+                FieldProblem::new(error.field.replace(".channel[0]", ".channel"), error.rule)
+            };
+            reference_errors.extend(errors.into_iter().map(rename));
         }
         Ok(merge_problems(row.route.validate(), reference_errors))
     }

@@ -52,7 +52,10 @@ pub(super) async fn test(
         }
     }
 
-    let active_routes = || routes.iter().filter(|route| route.active_since(now).is_some());
+    let enabled = channels::enabled_names(&mut tx, organisation).await?;
+    let is_enabled = |name: &str| enabled.contains(name);
+    let active: Vec<_> = routes.iter().filter_map(|route| route.resolve(now, is_enabled)).collect();
+    let active_routes = || active.iter().map(|active| &active.route);
     let (recipient_kind, mut channels, mut reason) =
         match select_recipients(&monitor_channels, active_routes(), &incident) {
             Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
@@ -71,16 +74,8 @@ pub(super) async fn test(
             }
         };
 
-    let disabled_channels = channels::list_all(&mut tx, organisation)
-        .await?
-        .into_iter()
-        .filter(|channel| channel.disabled_reason.is_some());
-    let disabled_names: Vec<String> = disabled_channels
-        .map(|channel| channel.name)
-        .filter(|name| channels.contains(name))
-        .collect();
+    let disabled_names: Vec<String> = channels.extract_if(.., |name| !is_enabled(name)).collect();
     if !disabled_names.is_empty() {
-        channels.retain(|name| !disabled_names.contains(name));
         reason = Some(format!(
             "{} {} disabled",
             disabled_names.join(", "),
@@ -105,7 +100,10 @@ pub(super) async fn test(
         hold: matching_suppression(&suppressions, &incident, now).map(FromStored::from_stored),
         dependencies: evaluate_dependencies(&mut tx, organisation, &incident, &suppressions, now)
             .await?,
-        routes: routes.into_iter().map(|route| evaluate_route(route, &incident, now)).collect(),
+        routes: routes
+            .into_iter()
+            .map(|route| evaluate_route(route, &incident, now, is_enabled))
+            .collect(),
     }))
 }
 
@@ -187,13 +185,19 @@ fn evaluate_route(
     route: Route,
     incident: &IncidentAttributes,
     now: Timestamp,
+    is_enabled: impl Fn(&str) -> bool,
 ) -> types::RouteOutcome {
     let mut reasons: Vec<String> =
         route.matcher.mismatches(incident).iter().map(ToString::to_string).collect();
-    if route.active_since(now).is_none() {
+    let on_call = route.on_call(now, &is_enabled).map(Into::into);
+    let active = route.resolve(now, is_enabled);
+    if active.is_none() {
         reasons.push("the time is outside the route's active hours".to_owned());
     }
+
+    let route = active.map_or(route, |active| active.route);
     types::RouteOutcome {
+        on_call,
         matches: reasons.is_empty(),
         name: route.name,
         reasons,

@@ -10,7 +10,7 @@ use crate::correlation::Verdict;
 use crate::ids::{ChannelId, IncidentId, MonitorId};
 use crate::incident::{Incident, IncidentState, NO_DATA_AFTER};
 use crate::notification::NoticeFollowUp;
-use crate::notification::route::Route;
+use crate::notification::route::{ActiveRoute, Route};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::merge_ranges;
 use std::collections::BTreeMap;
@@ -31,8 +31,9 @@ impl<'a> Reconciler<'a> {
     pub(super) fn apply_escalations(&mut self, sent_alerts: &mut SentAlerts) -> DueSteps {
         let snapshot = self.snapshot;
         let mut steps = DueSteps::new();
-        for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
-            let Some(since) = route.active_since(self.now) else { continue };
+        let routes =
+            self.recipients.active.iter().filter(|active| !active.route.escalate.is_empty());
+        for &ActiveRoute { ref route, since, .. } in routes {
             let mut incidents_by_alert: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
             for incident in
                 snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident))
@@ -177,14 +178,27 @@ impl<'a> Reconciler<'a> {
             && self.snapshot.mute_state(incident, self.now) == MuteState::Unmuted
     }
 
-    /// Returns `true` if the channel is responsible for the incident, either now or in a later
+    /// Returns `true` if the channel is responsible for the incident, directly or through an
     /// escalation step.
     fn is_responsible(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let recipients = self.recipients;
         let paging = &self.snapshot.paging;
         recipients.channels_for_incident(paging, incident).contains(&channel_id)
             || self.channels_if_global(incident).contains(&channel_id)
-            || recipients.escalation_channels(paging, incident).contains(&channel_id)
+            || self.may_have_escalated_to(incident, channel_id)
+    }
+
+    /// Ignores the steps that can't be due since the last handover, so that the outgoing channel gets
+    /// no reminders just because it is now the backup.
+    fn may_have_escalated_to(&self, incident: &Incident, channel_id: ChannelId) -> bool {
+        let attributes = self.snapshot.paging.routing_attributes(incident);
+        self.recipients.active.iter().any(|ActiveRoute { route, since, .. }| {
+            let steps =
+                route.escalate.iter().filter(|step| since.saturating_add(step.after()) <= self.now);
+            let mut channels =
+                steps.flat_map(|step| self.recipients.channels_by_name(&step.channels));
+            channels.any(|id| id == channel_id) && route.matcher.mismatches(&attributes).is_empty()
+        })
     }
 }
 

@@ -77,7 +77,7 @@ pub fn forecast(
     // the iteration limit first.
     let mut escalation_recipients = recipients.clone();
     escalation_recipients.channels.values_mut().for_each(|channel| channel.remind_every = None);
-    let has_steps = recipients.routes.iter().any(|route| !route.escalate.is_empty());
+    let has_steps = recipients.has_escalations();
     let has_reminders = recipients.channels.values().any(|channel| channel.remind_every.is_some());
     let search = |recipients, is_escalation| {
         find_next_follow_up(snapshot.clone(), recipients, &ids, is_escalation, now)
@@ -113,7 +113,7 @@ fn find_next_follow_up(
 ) -> Option<FollowUp> {
     let mut at = now;
     for _ in 0..MAX_ITERATIONS {
-        recipients.evaluated_at = at;
+        recipients.advance_to(at);
         let changes = reconcile_alerts(snapshot.clone(), &recipients, "", at);
         snapshot.apply_changes(&changes, at);
 

@@ -39,8 +39,10 @@ use crate::correlation::Verdict;
 use crate::ids::{ActorId, ChannelId, GroupId, IncidentId, MonitorId};
 use crate::incident::{Announcement, Details, Incident, Track};
 use crate::notification::Notice;
+use crate::notification::route::ActiveRoute;
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
+use crate::time_text::format_utc;
 use serde_json::{Value, json};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -311,7 +313,7 @@ impl<'a> Reconciler<'a> {
         let verb = if disabled_names.len() == 1 { "is" } else { "are" };
         let disabled_text = (!disabled_names.is_empty())
             .then(|| format!("{} {verb} disabled", disabled_names.join(", ")));
-        let (kind, summary) = match (enabled_names.join(", "), disabled_text) {
+        let (kind, mut summary) = match (enabled_names.join(", "), disabled_text) {
             (names, None) => ("paged", format!("{reason} queued for {names}")),
             (names, Some(disabled_note)) if names.is_empty() => {
                 ("held", format!("{reason} not sent: {disabled_note}"))
@@ -321,10 +323,36 @@ impl<'a> Reconciler<'a> {
             }
         };
 
+        summary.extend(self.describe_shifts(incident_id, &enabled_names));
+
         let mut evidence =
             self.snapshot.evidence.get(&incident_id).cloned().unwrap_or_else(|| json!({}));
         evidence["channels"] = json!(enabled_names);
         TimelineNote::new(incident_id, kind, summary, evidence)
+    }
+
+    /// Says which of the channels are on call for an alert. The timeline stores this, because the
+    /// rotation may be edited later.
+    fn describe_shifts(
+        &self,
+        lead_id: IncidentId,
+        channels: &[&str],
+    ) -> impl Iterator<Item = String> {
+        let paging = &self.snapshot.paging;
+        self.recipients.active.iter().filter_map(move |ActiveRoute { route, shift, .. }| {
+            let shift =
+                shift.as_ref().filter(|shift| channels.contains(&shift.channel.as_str()))?;
+            let is_match = paging.incidents.values().any(|incident| {
+                [incident.id, self.snapshot.lead_id(incident)].contains(&lead_id)
+                    && route.matcher.mismatches(&paging.routing_attributes(incident)).is_empty()
+            });
+            let until =
+                shift.until.map(|at| format!(" until {}", format_utc(at))).unwrap_or_default();
+            let from = format_utc(shift.from);
+            is_match.then(|| {
+                format!("; {} is on call for {} from {from}{until}", shift.channel, route.name)
+            })
+        })
     }
 }
 

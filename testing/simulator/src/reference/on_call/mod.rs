@@ -10,6 +10,7 @@
 //! | `damping` | Flap detection and `notify_after` delay alerts, but never discard them |
 //! | `check_order` | The order of the checks doesn't affect who is paged, or how soon |
 //! | `scope` | Acknowledgements and messages only cover a channel's own monitors |
+//! | `rotation` | Alerts go to the channel that is on call, and follow a handover |
 //! | `outage_start` | An outage's start doesn't move when a region or the control plane returns |
 
 mod check_order;
@@ -17,6 +18,7 @@ mod damping;
 mod fresh_evidence;
 mod log;
 mod outage_start;
+mod rotation;
 mod scope;
 #[cfg(test)]
 mod tests;
@@ -52,6 +54,7 @@ pub struct OnCallCoverage {
     pub stopped_escalations: u64,
     pub group_messages: u64,
     pub interrupted_outages: u64,
+    pub handovers: u64,
 }
 
 impl OnCallCoverage {
@@ -67,6 +70,7 @@ impl OnCallCoverage {
         self.stopped_escalations += other.stopped_escalations;
         self.group_messages += other.group_messages;
         self.interrupted_outages += other.interrupted_outages;
+        self.handovers += other.handovers;
     }
 }
 
@@ -97,6 +101,7 @@ pub(super) fn check(
         damping::check_crash_loop(&run, target, &mut findings);
         check_order::check_dependencies(&run, target, &mut findings);
         scope::check_escalations(&run, target, &mut findings);
+        rotation::check(&run, target, &mut findings);
         outage_start::check(&run, target, &mut findings);
     }
     check_order::check_hosts(&run, &targets, &mut findings);

@@ -5,6 +5,7 @@ use super::{Findings, GROUP_UPDATE_MS, Run, Target, has_labels};
 use crate::scenario::to_millis;
 use crate::world::topology::MonitorConfig;
 use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::time::Timestamp;
 
 /// Checks that an outage escalates unless one of its own recipients has acknowledged it.
 pub(super) fn check_escalations(run: &Run<'_>, target: &Target<'_>, findings: &mut Findings) {
@@ -98,13 +99,12 @@ fn may_reach(run: &Run<'_>, monitor: &MonitorConfig, channel: usize) -> bool {
     monitor.spec.notify.contains(name)
         || (channel == 0 && uses_default)
         || routes.any(|route| {
-            route.channels.contains(name)
-                || route.escalate.iter().any(|step| step.channels.contains(name))
+            route.channel_lists(Timestamp::MIN).iter().any(|(_, names)| names.contains(name))
         })
 }
 
 /// Returns `true` if the route matches every outage of the monitor.
-fn always_matches(route: &Route, monitor: &MonitorConfig) -> bool {
+pub(super) fn always_matches(route: &Route, monitor: &MonitorConfig) -> bool {
     let matcher = &route.matcher;
     has_labels(monitor, &matcher.labels)
         && matcher.severity.is_empty()

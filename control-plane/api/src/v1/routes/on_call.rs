@@ -1,0 +1,95 @@
+//! `POST /routes/{id}/overrides`, and the warnings about edits that change who is on call.
+
+use super::KIND;
+use crate::caller::TeamEditor;
+use crate::id::Id;
+use crate::idempotency::PostRequest;
+use crate::input::JsonBody;
+use crate::resource::{self, Access, Context, Input, Saved};
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::Response;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_core::ids::RouteId;
+use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::time_text::format_utc;
+use hyperverge_control_store::{channels, routes};
+use serde_json::json;
+
+/// Puts a channel on call for a while, in place of the scheduled channel. To change or remove an
+/// override, update the route's `rotation.overrides`.
+#[utoipa::path(post, path = "/routes/{id}/overrides", tag = "notification", operation_id = "add_route_override",
+    params(("id" = uuid::Uuid, Path, description = "The route ID")), request_body = types::NewOverride,
+    responses((status = 200, body = types::Route), (status = 409, description = "The route has no rotation")))]
+pub(super) async fn add_override(
+    State(api): State<Api>,
+    TeamEditor(caller): TeamEditor,
+    Id(id): Id<RouteId>,
+    request: PostRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let types::NewOverride { channel, from, until } = body.parse()?;
+    let mut tx = api.shared.store.begin().await?;
+    let mut ctx = Context::new(&api, &mut tx, caller).await?;
+    let current = resource::require::<types::Route>(&mut ctx, id.as_uuid(), Access::LOCK).await?;
+
+    let mut route = current.row.route.clone();
+    let Some(rotation) = &mut route.rotation else {
+        return Err(Problem::conflict("this route has no rotation, so it can't have an override"));
+    };
+    rotation
+        .add_override(channel, from.as_deref(), until.as_deref(), ctx.now)
+        .map_err(|problem| Problem::invalid(vec![problem]))?;
+
+    let draft = KIND.parse(&JsonBody(json!(route).to_string().into()))?.draft;
+    let input = Input { draft, is_patch: true, prepared: None };
+    let saved = resource::save(&mut ctx, Some(current), input).await?;
+    let response = request.commit(&api, tx, StatusCode::OK, &saved.view).await?;
+    (KIND.after_commit)(&api);
+    Ok(response)
+}
+
+pub(super) fn list_warnings(saved: &Saved<types::Route>) -> Vec<String> {
+    let name = &saved.view.name;
+    let previous = saved.changes.get("on_call").and_then(|change| change[0].as_str());
+    let on_call = saved.view.on_call.as_ref();
+    let current = on_call.and_then(|on_call| on_call.current.as_ref());
+
+    let handover = previous
+        .map(|previous| describe_handover(name, previous, current.map(|shift| &*shift.channel)));
+    let first_shift =
+        on_call.filter(|_| current.is_none()).and_then(|on_call| on_call.next.as_ref());
+    let gap = first_shift.map(|shift| {
+        format!(
+            "Nobody is on call until {}, so the route only notifies {} before then.",
+            format_utc(shift.from.into()),
+            saved.view.channels.join(", ")
+        )
+    });
+    handover.into_iter().chain(gap).collect()
+}
+
+/// Describes the handovers that were caused by enabling or disabling `channel`.
+pub(in crate::v1) async fn describe_handovers(
+    ctx: &mut Context<'_>,
+    channel: &str,
+) -> Result<Vec<String>, Problem> {
+    let enabled = channels::enabled_names(ctx.tx, ctx.organisation).await?;
+    let routes = routes::list_all(ctx.tx, ctx.organisation).await?;
+    let describe = |route: &Route| {
+        let before =
+            route.on_call(ctx.now, |name| enabled.contains(name) != (name == channel))?.current?;
+        let after = route.on_call(ctx.now, |name| enabled.contains(name))?.current?;
+        if !enabled.contains(&after.channel) {
+            return Some(format!("Every channel in the rotation of {} is disabled.", route.name));
+        }
+        (before.channel != after.channel)
+            .then(|| describe_handover(&route.name, &before.channel, Some(&after.channel)))
+    };
+    Ok(routes.iter().filter_map(describe).collect())
+}
+
+fn describe_handover(route: &str, previous: &str, current: Option<&str>) -> String {
+    format!("This puts {} on call for {route}, instead of {previous}.", current.unwrap_or("nobody"))
+}

@@ -1,0 +1,128 @@
+// Shows who is on call for a route, and lets the user add or remove an override.
+import type { JSX } from "preact";
+import { api, byId, now } from "../api/client";
+import type { OnCall, Rotation, RotationOverride, Route } from "../api/types";
+import { fromDateTimeLocal } from "../datetime-local";
+import { Action, Field, Form, type Problems } from "../parts/form";
+import { ChannelPicker } from "../parts/resource-pickers";
+import { useDraft } from "../parts/use-draft";
+import { full } from "../time";
+
+export function describeOnCall({ current, next }: OnCall): string {
+  const handover = next ? ` until ${full(next.from)}, then ${next.channel}` : "";
+  return `On call: ${current?.channel ?? "nobody"}${handover}`;
+}
+
+/** Returns `NaN` for a time that this browser can't interpret. */
+function parseTime(text: string, zone: string): number {
+  if (/(Z|[+-]\d\d:\d\d)$/i.test(text)) return Date.parse(text);
+  try {
+    const local = `${text.trim().replace(" ", "T")}T00:00`.slice(0, "2027-01-04T09:00".length);
+    return Date.parse(fromDateTimeLocal(local, null, zone));
+  } catch {
+    return Number.NaN;
+  }
+}
+
+interface RotationProps {
+  route: Route;
+  rotation: Rotation;
+  reload: () => void;
+}
+
+export function OverrideList({ route, rotation, reload }: RotationProps): JSX.Element {
+  const { overrides: stored, time_zone: zone } = rotation;
+  const overrides = stored ?? [];
+  const formatTime = (text: string): string => {
+    const time = parseTime(text, zone);
+    return Number.isNaN(time) ? text : full(time);
+  };
+  const remove = async (entry: RotationOverride): Promise<void> => {
+    await api.PATCH("/routes/{id}", {
+      ...byId(route.id, route.revision),
+      body: { rotation: { ...rotation, overrides: overrides.filter((other) => other !== entry) } },
+    });
+    reload();
+  };
+
+  return (
+    <>
+      {overrides
+        .filter(({ until }) => !(parseTime(until, zone) <= now()))
+        .map((entry) => (
+          <small key={entry.from} class="message">
+            Override: {entry.channel}, from {formatTime(entry.from)} until {formatTime(entry.until)}{" "}
+            <Action
+              needs="editor"
+              team={route.match.labels?.team}
+              class="button small"
+              act={() => remove(entry)}
+            >
+              Remove
+            </Action>
+          </small>
+        ))}
+    </>
+  );
+}
+
+/** Moves the errors about the route's new override to the fields of the form. */
+const toFormFields = (problems: Problems): Problems =>
+  Object.fromEntries(
+    Object.entries(problems).map(([field, rule]) => [field.replace(/^rotation.*\]\./, ""), rule]),
+  );
+
+export function OverrideForm({ route, close }: { route: Route; close: () => void }): JSX.Element {
+  const [draft, change] = useDraft(() => ({ channel: "", from: "", until: "" }));
+  const handleSubmit = async (): Promise<void> => {
+    const [from, until] = [draft.from, draft.until].map((text) =>
+      text ? fromDateTimeLocal(text) : null,
+    );
+    await api.POST("/routes/{id}/overrides", {
+      ...byId(route.id),
+      body: { channel: draft.channel, from, until },
+    });
+    close();
+  };
+
+  return (
+    <div class="sunken whole">
+      <Form
+        send={handleSubmit}
+        submit="Add override"
+        cancel={close}
+        explain={toFormFields}
+        shown={Object.keys(draft)}
+      >
+        {(problems) => (
+          <div class="columns">
+            <ChannelPicker
+              label="Put on call"
+              name="channel"
+              problems={problems}
+              value={draft.channel ? [draft.channel] : []}
+              change={(names) => change({ channel: names.at(-1) ?? "" })}
+            />
+            <Field label="From" name="from" problems={problems} hint="Local time. Defaults to now.">
+              <input
+                type="datetime-local"
+                onInput={(event) => change({ from: event.currentTarget.value })}
+              />
+            </Field>
+            <Field
+              label="Until"
+              name="until"
+              problems={problems}
+              hint="Defaults to the end of the shift."
+            >
+              <input
+                type="datetime-local"
+                onInput={(event) => change({ until: event.currentTarget.value })}
+              />
+            </Field>
+          </div>
+        )}
+      </Form>
+    </div>
+  );
+}

@@ -1,0 +1,206 @@
+//! On-call rotations, in which a route's channels take turns.
+//!
+//! Nothing records whose turn it is: [`Schedule`] calculates the shifts from the rotation and the time.
+
+mod schedule;
+
+pub use schedule::{OnCall, Schedule, Shift};
+
+use super::limits::{MAX_FOLLOW_UP_DELAY, MAX_ROTATION_OVERRIDES, MAX_SHIFT_DAYS};
+use super::repeat::{INVALID_TIME_ZONE_MESSAGE, find_time_zone};
+use super::route::validate_channel_names;
+use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
+use hyperverge_protocol::problem::FieldProblem;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use serde::{Deserialize, Serialize};
+use std::ops::Range;
+
+const DAY_MS: u64 = 86_400_000;
+const INVALID_TIME_MESSAGE: &str = "must be a date and time, such as 2027-01-04T09:00";
+
+/// Notifies one channel at a time, in addition to the route's own channels.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Rotation {
+    /// Names of the channels, in the order of their shifts. Disabled channels are skipped.
+    #[serde(deserialize_with = "slugs")]
+    pub channels: Vec<String>,
+    /// The length of a shift, in whole calendar days.
+    #[cfg_attr(feature = "openapi", schema(example = "7d"))]
+    pub every: Span,
+    /// When the first channel's first shift starts. Every handover is at this local time of day.
+    #[cfg_attr(feature = "openapi", schema(example = "2027-01-04T09:00"))]
+    pub starts: String,
+    #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
+    pub time_zone: String,
+    /// Also notify the next channel in the list if an incident is unacknowledged for this long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub escalate_after: Option<Span>,
+    /// Periods in which another channel is on call. They must not overlap. Omit the field to keep
+    /// the stored overrides.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overrides: Option<Vec<Override>>,
+}
+
+/// A period in which a channel replaces whichever channel is scheduled.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = RotationOverride))]
+pub struct Override {
+    #[serde(deserialize_with = "slugs")]
+    pub channel: String,
+    /// A time without an offset is in the rotation's time zone.
+    #[cfg_attr(feature = "openapi", schema(example = "2027-01-12T18:00"))]
+    pub from: String,
+    #[cfg_attr(feature = "openapi", schema(example = "2027-01-13T09:00"))]
+    pub until: String,
+}
+
+impl Rotation {
+    pub fn overrides(&self) -> &[Override] {
+        self.overrides.as_deref().unwrap_or_default()
+    }
+
+    /// Parses a time, which is in the rotation's time zone unless it has an offset.
+    fn parse_time(&self, text: &str) -> Option<Timestamp> {
+        let zone = find_time_zone(&self.time_zone)?;
+        let instant = text.trim().parse::<jiff::Timestamp>().ok();
+        let instant = instant.or_else(|| zone.to_timestamp(parse_local(text, &zone)?).ok())?;
+        Some(Timestamp::from_millis(instant.as_millisecond()))
+    }
+
+    /// Returns `true` if the override ended by `at`.
+    pub(super) fn has_ended(&self, entry: &Override, at: Timestamp) -> bool {
+        self.parse_time(&entry.until).is_some_and(|until| until <= at)
+    }
+
+    /// Adds an override, which by default lasts from `now` until the end of that shift. Also drops the
+    /// overrides that are too old to affect an escalation. The result still needs validating.
+    pub fn add_override(
+        &mut self,
+        channel: String,
+        from: Option<&str>,
+        until: Option<&str>,
+        now: Timestamp,
+    ) -> Result<(), FieldProblem> {
+        let parse = |field, text: Option<&str>| {
+            let parse =
+                |text| self.parse_time(text).ok_or(FieldProblem::new(field, INVALID_TIME_MESSAGE));
+            text.map(parse).transpose()
+        };
+        let from = parse("from", from)?.unwrap_or(now.floor(TimeDelta::from_secs(1)));
+        let until = parse("until", until)?
+            .or_else(|| Schedule::new(self, |_| true)?.next_boundary(from))
+            .filter(|until| *until > now.max(from))
+            .ok_or(FieldProblem::new("until", "must be in the future, and later than `from`"))?;
+
+        let cutoff = now - TimeDelta::from_std(MAX_FOLLOW_UP_DELAY.0);
+        let recent =
+            self.overrides().iter().filter(|entry| !self.has_ended(entry, cutoff)).cloned();
+        // With an offset, the override stays in place if the rotation's time zone changes.
+        let entry =
+            Override { channel, from: self.format_time(from), until: self.format_time(until) };
+        self.overrides = Some(recent.chain([entry]).collect());
+        Ok(())
+    }
+
+    fn format_time(&self, at: Timestamp) -> String {
+        let instant = jiff::Timestamp::from_millisecond(at.as_millis()).unwrap_or_default();
+        let zone = find_time_zone(&self.time_zone).unwrap_or(TimeZone::UTC);
+        instant.display_with_offset(zone.to_offset(instant)).to_string()
+    }
+
+    fn period(&self, entry: &Override) -> Option<Range<Timestamp>> {
+        Some(self.parse_time(&entry.from)?..self.parse_time(&entry.until)?)
+    }
+
+    /// Returns the length of a shift in days, if it is valid.
+    fn shift_days(&self) -> Option<i64> {
+        let millis = self.every.as_millis();
+        let days = i64::try_from(millis / DAY_MS).ok()?;
+        (millis.is_multiple_of(DAY_MS) && (1..=MAX_SHIFT_DAYS).contains(&days)).then_some(days)
+    }
+
+    /// Validates the rotation and returns all errors.
+    pub(super) fn validate(&self) -> Vec<FieldProblem> {
+        let mut problems = validate_channel_names(&self.channels, "rotation.channels");
+        if self.shift_days().is_none() {
+            let rule = format!(
+                "must be a whole number of days from 1d to {MAX_SHIFT_DAYS}d, not {}; for shorter \
+                 shifts, use routes with `hours`",
+                self.every
+            );
+            problems.push(FieldProblem::new("rotation.every", rule));
+        }
+        if let Some(delay) = self.escalate_after {
+            let rule = if delay.0.is_zero() || delay > MAX_FOLLOW_UP_DELAY {
+                Some(format!("must be more than 0s and at most 7d, not {delay}"))
+            } else {
+                (self.channels.len() == 1).then(|| "needs at least two channels".to_owned())
+            };
+            problems.extend(rule.map(|rule| FieldProblem::new("rotation.escalate_after", rule)));
+        }
+
+        if find_time_zone(&self.time_zone).is_none() {
+            problems.push(FieldProblem::new("rotation.time_zone", INVALID_TIME_ZONE_MESSAGE));
+            return problems;
+        }
+        if self.parse_time(&self.starts).is_none() {
+            problems.push(FieldProblem::new("rotation.starts", INVALID_TIME_MESSAGE));
+        }
+        problems.extend(self.validate_overrides());
+        problems
+    }
+
+    fn validate_overrides(&self) -> Vec<FieldProblem> {
+        let overrides = self.overrides();
+        if overrides.len() > MAX_ROTATION_OVERRIDES {
+            let rule = format!("must have at most {MAX_ROTATION_OVERRIDES} entries");
+            return vec![FieldProblem::new("rotation.overrides", rule)];
+        }
+
+        let periods: Vec<_> = overrides.iter().map(|entry| self.period(entry)).collect();
+        let mut problems = Vec::new();
+        for (index, entry) in overrides.iter().enumerate() {
+            let mut report = |field: &str, rule: &str| {
+                problems
+                    .push(FieldProblem::new(format!("rotation.overrides[{index}].{field}"), rule));
+            };
+            if !is_slug(&entry.channel) {
+                report("channel", NAME_RULE);
+            }
+            for (field, text) in [("from", &entry.from), ("until", &entry.until)] {
+                if self.parse_time(text).is_none() {
+                    report(field, INVALID_TIME_MESSAGE);
+                }
+            }
+
+            let Some(period) = &periods[index] else { continue };
+            let overlaps = |other: &Option<Range<Timestamp>>| {
+                other
+                    .as_ref()
+                    .is_some_and(|other| other.start < period.end && period.start < other.end)
+            };
+            if period.is_empty() {
+                report("until", "must be later than `from`");
+            } else if let Some(position) = periods[..index].iter().position(overlaps) {
+                let Override { channel, from, until } = &overrides[position];
+                report(
+                    "from",
+                    &format!("overlaps the override for {channel}, from {from} until {until}"),
+                );
+            }
+        }
+        problems
+    }
+}
+
+/// Parses a date with an optional time of day. A time with an offset is converted to `zone`.
+fn parse_local(text: &str, zone: &TimeZone) -> Option<DateTime> {
+    let text = text.trim();
+    text.parse().map(|instant| zone.to_datetime(instant)).or_else(|_| text.parse()).ok()
+}

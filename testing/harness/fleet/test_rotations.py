@@ -1,0 +1,170 @@
+"""Tests for on-call rotations, with real email and webhook receivers."""
+
+import json
+import time
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from harness.clock import format_timestamp, wait_for
+from harness.http_servers import PATH_HEADER
+
+from .browser import Browser
+from .shell import ShellCase
+
+DAY = 86_400
+USERS = ["ann", "ben", "cy"]
+ROUTE_FILE = """
+kind: Route
+name: urgent
+channels: [hook]
+rotation: { channels: [ann, ben, cy], every: 365d, starts: 2026-12-28T09:00, time_zone: Europe/Berlin }
+"""
+
+
+class Rotations(ShellCase):
+    async def record_notification(self, headers, body):
+        channel = headers[PATH_HEADER].strip("/")
+        if channel == "gone":
+            return 410
+        self.notifications.append({"channel": channel, **json.loads(body)})
+        return 200
+
+    def start_with_users(self, regions=()):
+        """Creates an email channel for Ann, and webhooks for the others."""
+        self.start_with_cli(regions)
+        self.shell("hyperverge channels create ann --to ann@example.com --no-default")
+        for name in ("ben", "cy", "gone"):
+            url = f"http://{self.installation.webhook}/{name}"
+            self.shell(f"hyperverge channels create {name} webhook --url {url} --no-default")
+
+    def set_rotation(self, **fields):
+        rotation = {"channels": USERS, "every": "1d", "time_zone": "UTC", **fields}
+        route = {"name": "urgent", "channels": ["hook"], "rotation": rotation}
+        exists = self.api.items("routes")
+        return self.api.call(*(("PUT", "routes/urgent") if exists else ("POST", "routes")), route)
+
+    def on_call(self):
+        return self.api.call("GET", "routes/urgent")["on_call"]["current"]["channel"]
+
+    def events(self, channel):
+        return [
+            notice["type"]
+            for notice in self.notifications
+            if notice["channel"] == channel and notice["data"]["subject"]["kind"] == "monitor"
+        ]
+
+    def email_tags(self):
+        return [email["subject"].split()[0] for email in self.installation.mailbox.emails]
+
+    def test_two_years_of_shifts_match_zoneinfo(self):
+        self.start_with_users()
+        # These handovers fall into each zone's skipped and repeated times, on Sundays.
+        for zone, start, days in [
+            ("Europe/Berlin", "2027-01-03T02:30", 7),
+            ("Australia/Lord_Howe", "2027-01-03T02:15", 7),
+            ("Australia/Lord_Howe", "2027-01-03T01:45", 7),
+            ("America/Santiago", "2027-01-03T00:00", 5),
+        ]:
+            self.set_rotation(starts=start, every=f"{days}d", time_zone=zone)
+            first = datetime.fromisoformat(start).replace(tzinfo=ZoneInfo(zone))
+            handovers = [(first + timedelta(day)).astimezone(UTC) for day in range(0, 740, days)]
+            for turn in range(len(handovers) - 1):
+                expected = (
+                    USERS[turn % 3],
+                    handovers[turn],
+                    handovers[turn + 1],
+                    USERS[(turn + 1) % 3],
+                )
+                for at in (handovers[turn], handovers[turn + 1] - timedelta(milliseconds=1)):
+                    [route] = self.api.call("POST", "routes/test", {"at": at.isoformat()})["routes"]
+                    shift, following = route["on_call"]["current"], route["on_call"]["next"]
+                    times = [datetime.fromisoformat(shift[field]) for field in ("from", "until")]
+                    self.assertEqual(
+                        (shift["channel"], *times, following["channel"]), expected, zone
+                    )
+                    self.assertEqual(route["channels"], ["hook", shift["channel"]])
+
+    def check_handover(self, is_stopped):
+        self.start_with_users(regions=("eu",))
+        self.set_rotation(starts=format_timestamp(time.time() - 3600))
+        self.failing.add("shop")
+        self.create_monitor("shop", interval="2s", timeout="2s")
+        wait_for("the first shift's alert", self.email_tags)
+
+        handover = time.time() + 6
+        self.set_rotation(starts=format_timestamp(handover - DAY))
+        if is_stopped:
+            with self.installation.control_plane_stopped(kill=True):
+                wait_for("the handover", lambda: time.time() > handover)
+        wait_for("the next shift's alert", lambda: self.events("ben"))
+        self.assertIn(
+            "ben is on call for urgent", self.shell("hyperverge incidents explain shop").stdout
+        )
+
+        self.shell("hyperverge channels edit ann --remind-every 1m")
+        [incident] = self.api.items("incidents", subject="monitor")
+        reminder = self.api.call("GET", f"incidents/{incident['id']}/follow-ups")["reminder"]
+        next_shift = handover + 2 * DAY
+        self.assertAlmostEqual(
+            datetime.fromisoformat(reminder["at"]).timestamp(), next_shift, delta=60
+        )
+
+        self.failing.clear()
+        wait_for(
+            "both recoveries", lambda: len(self.events("ben")) > 1 and len(self.email_tags()) > 1
+        )
+        self.assertEqual(self.events("ben"), ["incident.opened", "incident.resolved"])
+        self.assertEqual(self.email_tags(), ["[DOWN]", "[RESOLVED]"])
+        self.assertEqual(self.events("cy"), [])
+
+    def test_handover_during_an_outage(self):
+        self.check_handover(is_stopped=False)
+
+    def test_handover_while_the_control_plane_is_down(self):
+        self.check_handover(is_stopped=True)
+
+    def test_next_channel_takes_over_when_a_receiver_is_gone(self):
+        self.start_with_users(regions=("eu",))
+        starts = format_timestamp(time.time() - 3600)
+        self.set_rotation(channels=["gone", "ben", "cy"], starts=starts, escalate_after="10s")
+        self.failing.add("shop")
+        self.create_monitor("shop", interval="2s", timeout="2s")
+        wait_for("the alert and its escalation", lambda: self.events("ben") and self.events("cy"))
+        self.assertEqual(self.on_call(), "ben")
+
+    def test_edits_keep_overrides_and_report_handovers(self):
+        self.start_with_users()
+        starts = format_timestamp(time.time() - 3600)
+        (self.directory / "route.yaml").write_text(ROUTE_FILE.replace("2026-12-28T09:00", starts))
+        self.shell("hyperverge apply -f route.yaml --yes")
+        self.shell("hyperverge routes override urgent --channel cy --until 2h")
+        self.assertIn(
+            "overlaps", self.shell("hyperverge routes override urgent --channel ben", 5).stderr
+        )
+        self.shell("hyperverge diff -f route.yaml && hyperverge apply -f route.yaml --yes")
+        self.shell("hyperverge export > all.yaml && hyperverge diff -f all.yaml")
+        self.shell("hyperverge routes edit urgent --severity critical")
+        self.shell("hyperverge channels edit cy --name cyrus")
+        self.assertEqual(self.on_call(), "cyrus")
+
+        self.shell("hyperverge routes override urgent --clear")
+        disabling = self.shell("hyperverge channels disable ann")
+        self.assertIn("puts ben on call for urgent, instead of ann", disabling.stderr)
+        reordering = self.shell("hyperverge routes edit urgent --rotation cyrus,ben")
+        self.assertIn("puts cyrus on call for urgent, instead of ben", reordering.stderr)
+        self.assertIn("urgent", self.shell("! hyperverge channels delete ben --yes").stderr)
+        self.assertIn(
+            "whole number of days",
+            self.shell("hyperverge routes edit urgent --every 36h", 5).stderr,
+        )
+
+        self.shell("hyperverge routes edit urgent --subject monitor,region")
+        self.shell("hyperverge channels test hook && hyperverge channels test cyrus")
+        [item] = [
+            item for item in self.api.call("GET", "readiness")["items"] if item["id"] == "channel"
+        ]
+        self.assertIn("ben is untested", json.dumps(item))
+
+    def test_console(self):
+        self.start_with_users()
+        Browser(self, "rotations.mjs").expect({})
