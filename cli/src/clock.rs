@@ -19,7 +19,6 @@ pub(crate) fn now() -> Timestamp {
 
 /// Reads the monotonic clock, for measuring durations.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
-#[cfg(unix)]
 pub(crate) fn monotonic() -> std::time::Instant {
     std::time::Instant::now()
 }

@@ -1,12 +1,11 @@
 //! The `--watch` option, which reruns a command that only reads.
 
 use crate::client::ClientError;
-use crate::{contexts, print};
+use crate::{clock, contexts, print};
 use anyhow::Result;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use std::io::IsTerminal;
 use std::time::Duration;
-use tokio::time::Instant;
 
 const ARG_ID: &str = "refresh";
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
@@ -47,7 +46,7 @@ pub(crate) async fn repeat(
             print::clear_before_next_output();
         }
 
-        let started_at = Instant::now();
+        let started_at = clock::monotonic();
         let mut pause = MIN_INTERVAL;
         match command().await {
             Ok(()) => {

@@ -117,17 +117,6 @@ fn incident_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/board", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/board/page", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/deliveries", Viewer, no_body, 200),
-        // The fixture's route has no rotation.
-        case(
-            post.clone(),
-            "/api/v1/routes/{id}/overrides",
-            Editor,
-            || json!({ "channel": "ops" }),
-            409,
-        ),
-        case(get.clone(), "/api/v1/expirations", Viewer, no_body, 200),
-        case(get.clone(), "/api/v1/alert-counts", Viewer, no_body, 200),
-        case(get.clone(), "/api/v1/monitors/{id}/revisions", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/capacity", Admin, no_body, 200),
         // These routes require monitors in the query string. `history.rs` covers the success case.
         case(get.clone(), "/api/v1/history", Viewer, no_body, 422),
@@ -195,6 +184,17 @@ fn report_cases() -> Vec<RouteCase> {
     use Role::{Editor, Viewer};
     vec![
         case(Method::GET, "/api/v1/reports", Viewer, no_body, 200),
+        // The fixture's route has no rotation.
+        case(
+            Method::POST,
+            "/api/v1/routes/{id}/overrides",
+            Editor,
+            || json!({ "channel": "ops" }),
+            409,
+        ),
+        case(Method::GET, "/api/v1/expirations", Viewer, no_body, 200),
+        case(Method::GET, "/api/v1/alert-counts", Viewer, no_body, 200),
+        case(Method::GET, "/api/v1/monitors/{id}/revisions", Viewer, no_body, 200),
         case(Method::POST, "/api/v1/report-schedules/{id}/send", Editor, no_body, 200),
         case(Method::GET, "/api/v1/corrections", Viewer, no_body, 200),
         case(Method::POST, "/api/v1/corrections", Editor, correction_body, 201),

@@ -71,6 +71,8 @@ async fn create_target(teams: &Teams, operation: &str, collection: &str) -> Valu
                 Some("rotate-secret") => {
                     json!({ "kind": "webhook", "config": { "url": "https://example.com/" } })
                 }
+                Some("overrides") => json!({ "rotation": { "channels": ["payments"], "every": "7d",
+                    "starts": "2026-01-05T09:00", "time_zone": "UTC" } }),
                 _ => Value::Null,
             };
             return teams
@@ -103,6 +105,7 @@ async fn owned_request(teams: &Teams, operation: &str) -> (String, Value) {
     let request = match operation {
         "POST /incidents/{id}/comments" => json!({ "text": "on it" }),
         "POST /status-posts/{id}/updates" => json!({ "state": "over", "text": "fixed" }),
+        "POST /routes/{id}/overrides" => json!({ "channel": "payments" }),
         "POST /maintenance-windows/{id}/replace" => new(collection),
         _ if collection == "secrets" => {
             body(collection, "payments", json!({ "name": target["name"] }))

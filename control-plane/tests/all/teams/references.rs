@@ -70,6 +70,11 @@ async fn other_teams_resources_cannot_be_used_until_shared() {
                 "config": { "url": "https://example.com/a", "token": "{{secret.payments}}" } }),
             ),
             ("routes", json!({ "escalate": [{ "after": "5m", "channels": ["payments"] }] })),
+            (
+                "routes",
+                json!({ "rotation": { "channels": ["payments"], "every": "7d",
+                "starts": "2026-01-05T09:00", "time_zone": "UTC" } }),
+            ),
             ("objectives", json!({ "notify": ["payments"] })),
             ("report-schedules", monitors.clone()),
             ("silences", json!({ "matchers": monitors })),

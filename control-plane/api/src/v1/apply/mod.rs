@@ -113,14 +113,7 @@ async fn apply(
         options.repository.as_ref().map(|name| super::sources::parse_name("repository", name));
     let repository = repository.transpose()?;
     validate_paths(&options)?;
-    if options.prune && !is_managed {
-        return Err(Problem::invalid_field("prune", "cannot be combined with `managed=false`"));
-    }
-    if resources.is_empty() && options.prune {
-        let message = "must not be empty when `prune` is set, because that would delete every resource \
-             managed by this source";
-        return Err(Problem::invalid_field("resources", message));
-    }
+    validate_prune(&options, is_managed, resources.len())?;
     let options = ApplyOptions { source, repository, ..options };
 
     let caller = Box::pin(effective_caller(&api, caller, &options)).await?;
@@ -180,6 +173,22 @@ async fn effective_caller(
         Err(problem) if problem.is_forbidden() => Ok(Caller { is_team_editor: false, ..caller }),
         result => result.map(|()| caller),
     }
+}
+
+fn validate_prune(
+    options: &ApplyOptions,
+    is_managed: bool,
+    resource_count: usize,
+) -> Result<(), Problem> {
+    if options.prune && !is_managed {
+        return Err(Problem::invalid_field("prune", "cannot be combined with `managed=false`"));
+    }
+    if resource_count == 0 && options.prune {
+        let message = "must not be empty when `prune` is set, because that would delete every resource \
+             managed by this source";
+        return Err(Problem::invalid_field("resources", message));
+    }
+    Ok(())
 }
 
 fn validate_paths(options: &ApplyOptions) -> Result<(), Problem> {
