@@ -161,7 +161,9 @@ pub(crate) async fn whoami(output: Output) -> Result<()> {
         if !me.teams.is_empty() {
             print::line(&format!("Teams: {}", me.teams.join(", ")));
         }
-        print::stderr_line(&format!("Signed in to {}", client.base_url()));
+        if std::io::stdout().is_terminal() {
+            print::line(&format!("Signed in to {}", client.base_url()));
+        }
     })
 }
 

@@ -54,7 +54,7 @@ pub(crate) fn expand_past(text: &str) -> Result<String, Infallible> {
         Ok(span) if !text.contains(':') => {
             Timestamp(clock::now().0.saturating_sub_unsigned(span.as_millis()).max(0)).to_string()
         }
-        _ => expand_day(text),
+        _ => expand_day(text, local_zone()),
     })
 }
 
@@ -72,15 +72,20 @@ pub(crate) fn expand_range_end(text: &str) -> Result<String, Infallible> {
 
 /// Like [`expand_past`], but a duration means that long from now.
 pub(crate) fn expand_future(text: &str) -> String {
+    expand_future_in(text, local_zone())
+}
+
+/// Like [`expand_future`], but days and times of day are in `zone`.
+pub(crate) fn expand_future_in(text: &str, zone: TimeZone) -> String {
     let text = &normalise_value(text);
     match text.trim_start_matches("in ").parse() {
         Ok(span) if !text.contains(':') => add_span(clock::now(), span).to_string(),
-        _ => expand_day(text),
+        _ => expand_day(text, zone),
     }
 }
 
-fn expand_day(text: &str) -> String {
-    parse_day(text, clock::now(), local_zone()).map_or_else(|| text.to_owned(), |at| at.to_string())
+fn expand_day(text: &str, zone: TimeZone) -> String {
+    parse_day(text, clock::now(), zone).map_or_else(|| text.to_owned(), |at| at.to_string())
 }
 
 /// Parses `now`, a time of day, or `yesterday`, `today` or `tomorrow` with an optional time of day.

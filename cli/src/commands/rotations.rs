@@ -8,6 +8,7 @@ use crate::session::{Output, client};
 use crate::{clock, fields, times};
 use anyhow::{Result, ensure};
 use hyperverge_api_types::{NewOverride, OnCall, Route, Shift, Timestamp};
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 pub(super) const FLAGS: &[Flag] = &[
@@ -49,6 +50,15 @@ pub(super) fn fill_defaults(body: &mut Value) {
         "time_zone",
         json!(times::local_zone().iana_name().unwrap_or("UTC")),
     );
+    if let Some(starts) = rotation["starts"].as_str() {
+        rotation["starts"] = json!(expand_time(starts, rotation));
+    }
+}
+
+/// Expands a time such as `tomorrow 18:00` in the rotation's time zone.
+fn expand_time(text: &str, rotation: &Value) -> String {
+    let zone = rotation["time_zone"].as_str().and_then(|name| TimeZone::get(name.trim()).ok());
+    zone.map_or_else(|| text.to_owned(), |zone| times::expand_future_in(text, zone))
 }
 
 /// Describes the shifts, for example as `ann (on call until 11 Jan 2027, 09:00 CET, then ben)`.
@@ -113,14 +123,15 @@ impl OverrideOptions {
     pub(super) async fn run(self) -> Result<()> {
         let client = client()?;
         let path = Route::resolve_path(&client, &self.route.name_or_id).await?;
+        let route: Value = client.get(&path).await?;
+        ensure!(route["rotation"].is_object(), "{} has no rotation", self.route.name_or_id);
         let response: Value = if let Some(channel) = self.channel {
-            let expand = |time: Option<String>| time.as_deref().map(times::expand_future);
+            let expand =
+                |time: Option<String>| time.map(|time| expand_time(&time, &route["rotation"]));
             let request =
                 NewOverride { channel, from: expand(self.from), until: expand(self.until) };
             client.post(&format!("{path}/overrides"), &request).await?
         } else {
-            let route: Route = client.get(&path).await?;
-            ensure!(route.rotation.is_some(), "{} has no rotation", route.name);
             client
                 .patch(&format!("{path}?merge=true"), &json!({ "rotation": { "overrides": [] } }))
                 .await?

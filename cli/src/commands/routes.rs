@@ -84,7 +84,14 @@ impl Resource for Route {
     }
 
     fn row(&self) -> Vec<String> {
-        let steps = format_list(&json!(self.escalate));
+        let backup = self.on_call.as_ref().and_then(|on_call| on_call.escalates_to.as_ref());
+        let mut steps = json!(self.escalate);
+        if let (Some(steps), Some(backup)) = (steps.as_array_mut(), backup) {
+            steps.push(
+                json!({ "after": json!(self.rotation)["escalate_after"], "channels": [backup] }),
+            );
+        }
+        let steps = format_list(&steps);
         let hours = format_list(&json!(self.hours));
         let matches = Some(format_fields(&json!(self.matches))).filter(|text| !text.is_empty());
         let matches = matches.unwrap_or_else(|| "every monitor".to_owned());

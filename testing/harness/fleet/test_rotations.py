@@ -123,6 +123,19 @@ class Rotations(ShellCase):
     def test_handover_while_the_control_plane_is_down(self):
         self.check_handover(is_stopped=True)
 
+    def test_returning_channel_is_reminded_once(self):
+        self.start_with_users(regions=("eu",))
+        self.set_rotation(channels=["ben", "ann"], starts=format_timestamp(time.time() - 3600))
+        self.failing.add("shop")
+        self.create_monitor("shop", interval="2s", timeout="2s")
+        wait_for("the first alert", lambda: self.events("ben"))
+
+        self.shell("hyperverge routes override urgent --channel cy --until 63s")
+        wait_for("the reminder at the end of the override", lambda: len(self.events("ben")) > 1, 150)
+        self.failing.clear()
+        wait_for("the recovery", lambda: "incident.resolved" in self.events("ben"))
+        self.assertEqual((len(self.events("ben")), len(self.events("cy"))), (3, 2))
+
     def test_next_channel_takes_over_when_a_receiver_is_gone(self):
         self.start_with_users(regions=("eu",))
         starts = format_timestamp(time.time() - 3600)
@@ -137,6 +150,7 @@ class Rotations(ShellCase):
         starts = format_timestamp(time.time() - 3600)
         (self.directory / "route.yaml").write_text(ROUTE_FILE.replace("2026-12-28T09:00", starts))
         self.shell("hyperverge apply -f route.yaml --yes")
+        self.shell("hyperverge routes override urgent --channel cy --until 1h")
         self.shell("hyperverge routes override urgent --channel cy --until 2h")
         self.assertIn(
             "overlaps", self.shell("hyperverge routes override urgent --channel ben", 5).stderr
@@ -150,6 +164,10 @@ class Rotations(ShellCase):
         self.shell("hyperverge routes override urgent --clear")
         disabling = self.shell("hyperverge channels disable ann")
         self.assertIn("puts ben on call for urgent, instead of ann", disabling.stderr)
+        rejected = self.shell("hyperverge routes override urgent --channel ann", 5)
+        self.assertIn("is disabled", rejected.stderr)
+        added = self.shell("hyperverge routes override urgent --channel ben --from 'tomorrow 18:00'")
+        self.assertIn("T18:00:00+0", added.stdout)
         reordering = self.shell("hyperverge routes edit urgent --rotation cyrus,ben")
         self.assertIn("puts cyrus on call for urgent, instead of ben", reordering.stderr)
         self.assertIn("urgent", self.shell("! hyperverge channels delete ben --yes").stderr)

@@ -39,12 +39,16 @@ pub(super) async fn add_override(
         return Err(Problem::conflict("this route has no rotation, so it can't have an override"));
     };
     rotation
-        .add_override(channel, from.as_deref(), until.as_deref(), ctx.now)
+        .add_override(channel.clone(), from.as_deref(), until.as_deref(), ctx.now)
         .map_err(|problem| Problem::invalid(vec![problem]))?;
 
     let draft = KIND.parse(&JsonBody(json!(route).to_string().into()))?.draft;
     let input = Input { draft, is_patch: true, prepared: None };
     let saved = resource::save(&mut ctx, Some(current), input).await?;
+    if !channels::enabled_names(ctx.tx, ctx.organisation).await?.contains(&channel) {
+        return Err(Problem::invalid_field("channel", "is disabled, so it can't be on call"));
+    }
+
     let response = request.commit(&api, tx, StatusCode::OK, &saved.view).await?;
     (KIND.after_commit)(&api);
     Ok(response)

@@ -78,8 +78,9 @@ impl Rotation {
         self.parse_time(&entry.until).is_some_and(|until| until <= at)
     }
 
-    /// Adds an override, which by default lasts from `now` until the end of that shift. Also drops the
-    /// overrides that are too old to affect an escalation. The result still needs validating.
+    /// Adds an override, which by default lasts from `now` until the end of that shift. It replaces an
+    /// overlapping override for the same channel, and those that are too old to affect an escalation.
+    /// The result still needs validating.
     pub fn add_override(
         &mut self,
         channel: String,
@@ -99,12 +100,21 @@ impl Rotation {
             .ok_or(FieldProblem::new("until", "must be in the future, and later than `from`"))?;
 
         let cutoff = now - TimeDelta::from_std(MAX_FOLLOW_UP_DELAY.0);
-        let recent =
-            self.overrides().iter().filter(|entry| !self.has_ended(entry, cutoff)).cloned();
+        let mut start = from;
+        let mut overrides = self.overrides().to_vec();
+        overrides.retain(|entry| {
+            let Some(period) = self.period(entry) else { return true };
+            let is_replaced = entry.channel == channel && period.start < until && from < period.end;
+            if is_replaced && period.start <= now {
+                start = start.min(period.start);
+            }
+            !is_replaced && period.end > cutoff
+        });
         // With an offset, the override stays in place if the rotation's time zone changes.
         let entry =
-            Override { channel, from: self.format_time(from), until: self.format_time(until) };
-        self.overrides = Some(recent.chain([entry]).collect());
+            Override { channel, from: self.format_time(start), until: self.format_time(until) };
+        overrides.push(entry);
+        self.overrides = Some(overrides);
         Ok(())
     }
 

@@ -5,11 +5,12 @@
 
 use super::desired::{MuteState, UNSTABLE_RECHECK_DELAY};
 use super::sent::SentAlerts;
-use super::{AlertKey, Reconciler};
+use super::{AlertKey, Outbox, Reconciler};
 use crate::correlation::Verdict;
 use crate::ids::{ChannelId, IncidentId, MonitorId};
 use crate::incident::{Incident, IncidentState, NO_DATA_AFTER};
 use crate::notification::NoticeFollowUp;
+use crate::notification::rotation::Shift;
 use crate::notification::route::{ActiveRoute, Route};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::merge_ranges;
@@ -22,6 +23,8 @@ pub const RESUME_GRACE_PERIOD: TimeDelta = NO_DATA_AFTER;
 /// How long all other escalations and reminders wait for a new check to confirm the failure.
 const RESUME_CONFIRMATION_WAIT: TimeDelta = TimeDelta::from_mins(1);
 const RESUME_POLL_INTERVAL: TimeDelta = TimeDelta::from_secs(2);
+/// A channel that had a message this shortly before its shift needs no reminder at the handover.
+const HANDOVER_QUIET_PERIOD: TimeDelta = TimeDelta::from_mins(1);
 
 /// The escalation step that is due but not yet sent for each alert.
 type DueSteps = BTreeMap<AlertKey, NoticeFollowUp>;
@@ -31,9 +34,11 @@ impl<'a> Reconciler<'a> {
     pub(super) fn apply_escalations(&mut self, sent_alerts: &mut SentAlerts) -> DueSteps {
         let snapshot = self.snapshot;
         let mut steps = DueSteps::new();
-        let routes =
-            self.recipients.active.iter().filter(|active| !active.route.escalate.is_empty());
-        for &ActiveRoute { ref route, since, .. } in routes {
+        let has_follow_ups =
+            |active: &&ActiveRoute| !active.route.escalate.is_empty() || active.shift.is_some();
+        for ActiveRoute { route, since, shift } in
+            self.recipients.active.iter().filter(has_follow_ups)
+        {
             let mut incidents_by_alert: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
             for incident in
                 snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident))
@@ -50,10 +55,47 @@ impl<'a> Reconciler<'a> {
                 }
             }
             for matched_incidents in incidents_by_alert.values() {
-                self.apply_route_steps(matched_incidents, route, since, sent_alerts, &mut steps);
+                if let Some(shift) = shift {
+                    self.remind_incoming_channel(matched_incidents, shift, sent_alerts, &mut steps);
+                }
+                self.apply_route_steps(matched_incidents, route, *since, sent_alerts, &mut steps);
             }
         }
         steps
+    }
+
+    /// Sends one reminder to a channel that comes on call with an alert that it received earlier, for
+    /// example before an override.
+    fn remind_incoming_channel(
+        &mut self,
+        incidents: &[&Incident],
+        shift: &Shift,
+        sent_alerts: &SentAlerts,
+        steps: &mut DueSteps,
+    ) {
+        let Some(channel_id) =
+            self.recipients.channels_by_name(std::slice::from_ref(&shift.channel)).next()
+        else {
+            return;
+        };
+        let is_stale = |outbox: &Outbox| {
+            outbox.end_event.is_none() && outbox.at < shift.from - HANDOVER_QUIET_PERIOD
+        };
+        for incident in incidents {
+            let key = sent_alerts.alert_key(incident.id, channel_id);
+            let is_outage = incident.monitor_id().is_some() && incident.finding().is_outage();
+            let Some(key) =
+                key.filter(|key| is_outage && self.snapshot.outbox.get(key).is_some_and(is_stale))
+            else {
+                continue;
+            };
+            if self.is_awaiting_results(incidents) {
+                return self.schedule_at(incident, self.now + RESUME_POLL_INTERVAL);
+            }
+            let unacknowledged = self.now - announced_at(incident);
+            steps.entry(key).or_insert(NoticeFollowUp { unacknowledged, route: None, step: None });
+            return;
+        }
     }
 
     fn apply_route_steps(
