@@ -18,6 +18,12 @@ assert: ["response.json().waiting < 100"]
 measure: { waiting: "response.json().waiting" }
 ---
 kind: Monitor
+name: shop-domain
+type: domain
+target: example.com
+domain: { server: "${TARGET}/rdap/", warn_days: 14 }
+---
+kind: Monitor
 name: purchase
 type: flow
 target: "${TARGET}"

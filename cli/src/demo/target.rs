@@ -13,21 +13,24 @@ pub use super::switch::TargetMode;
 use super::services::{CHECKOUT, SLOWDOWN_DELAY_MS, Service};
 use super::shop_api;
 use super::switch::SharedMode;
-use crate::clock;
+use crate::{clock, times};
 use anyhow::{Context, Result};
-use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::{get, post};
+use axum::{Json, Router};
 use hyperverge_control_core::generated::latency_factor;
+use hyperverge_protocol::duration::Span;
+use serde_json::{Value, json};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 const CHECK_HEADER: &str = "x-hyperverge-check";
+const REGISTRATION_LEFT: Span = Span::from_secs(25 * 86_400);
 
 /// A running demo target, which stops when dropped.
 #[derive(Debug)]
@@ -54,6 +57,7 @@ impl Target {
         let router = Router::new()
             .route("/", get(handle_root))
             .route("/services/{name}", get(handle_service))
+            .route("/rdap/domain/{name}", get(handle_registration))
             .route("/switch", get(handle_get_mode))
             .route("/switch/{position}", post(handle_set_mode))
             .with_state(mode.clone())
@@ -124,6 +128,16 @@ async fn handle_service(
         * latency_factor(clock::now().into(), &mut clock::rng());
     tokio::time::sleep(Duration::from_secs_f64(delay_ms / 1e3)).await;
     reply(name == CHECKOUT && mode.get().is_broken_for(request_region(&headers)))
+}
+
+/// Acts as the registry of the shop's domain, so that the demo has something that expires soon.
+async fn handle_registration(Path(name): Path<String>) -> Json<Value> {
+    let expires_at = times::add_span(clock::now(), REGISTRATION_LEFT);
+    Json(json!({
+        "objectClassName": "domain",
+        "ldhName": name,
+        "events": [{ "eventAction": "expiration", "eventDate": expires_at }],
+    }))
 }
 
 fn request_region(headers: &HeaderMap) -> Option<&str> {

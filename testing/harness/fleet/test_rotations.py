@@ -131,7 +131,9 @@ class Rotations(ShellCase):
         wait_for("the first alert", lambda: self.events("ben"))
 
         self.shell("hyperverge routes override urgent --channel cy --until 63s")
-        wait_for("the reminder at the end of the override", lambda: len(self.events("ben")) > 1, 150)
+        wait_for(
+            "the reminder at the end of the override", lambda: len(self.events("ben")) > 1, 150
+        )
         self.failing.clear()
         wait_for("the recovery", lambda: "incident.resolved" in self.events("ben"))
         self.assertEqual((len(self.events("ben")), len(self.events("cy"))), (3, 2))
@@ -166,7 +168,9 @@ class Rotations(ShellCase):
         self.assertIn("puts ben on call for urgent, instead of ann", disabling.stderr)
         rejected = self.shell("hyperverge routes override urgent --channel ann", 5)
         self.assertIn("is disabled", rejected.stderr)
-        added = self.shell("hyperverge routes override urgent --channel ben --from 'tomorrow 18:00'")
+        added = self.shell(
+            "hyperverge routes override urgent --channel ben --from 'tomorrow 18:00'"
+        )
         self.assertIn("T18:00:00+0", added.stdout)
         reordering = self.shell("hyperverge routes edit urgent --rotation cyrus,ben")
         self.assertIn("puts cyrus on call for urgent, instead of ben", reordering.stderr)

@@ -124,6 +124,9 @@ async function importPostmanCollection(page) {
 }
 
 async function renameOrganisation(page) {
+  assert.deepEqual(await listItems("/sources"), [], "an import isn't managed as code");
+  const resources = [{ kind: "Monitor", name: "from-git", target: TARGET, enabled: false }];
+  await callApi("POST", "/apply", { source: "git", resources });
   await page.goto(`${BASE}/ui/settings?part=organisation`);
   await typeInto(page, "Name", "Shop & Co, Köln");
   await page.keyboard.press("Enter");

@@ -11,6 +11,8 @@ const EXPECTED_TEXT_BY_PATH = {
   "/reports": ["Show report"],
   "/reports?part=schedules": ["management@example.com"],
   "/reports?part=corrections": ["Cards were declined"],
+  "/reports?part=expiring": ["shop-domain", "days left"],
+  "/reports?part=alerts": ["Backtest", "in total"],
   "/regions": ["checkout", "ap-south", "ended", /ms network$/, /s waiting$/, "longer than in"],
   "/regions?view=agents": ["eu-west", "us-east", "ap-south", "last seen"],
   "/regions/ap-south": ["checkout"],

@@ -83,11 +83,14 @@ async function registerFirstAccount(page) {
   await page.locator("nav").getByText("1 region").waitFor();
 }
 
-/** The test's agent isn't packaged, so the console must start with other instructions. */
+/**
+ * The test's agent isn't packaged, so the console must start with other instructions. A user with a
+ * package needs no click here.
+ */
 async function selectPackageInstructions(step) {
   await step.getByRole("button", { name: /^(Plain binary|Container)$/, pressed: true }).waitFor();
   await step.getByText("HYPERVERGE_EGRESS__ALLOW=127.0.0.1").waitFor();
-  await step.getByRole("button", { name: "Package", pressed: false }).click();
+  await step.getByRole("button", { name: "Package", pressed: false }).press("Enter");
 }
 
 async function addFirstMonitor(page) {

@@ -57,7 +57,7 @@ const SECONDARY_PAGES: readonly (readonly [
     "Expiring certificates and domains",
     "/reports?part=expiring",
     "viewer",
-    "certificate, certificates, cert, SSL, TLS, domain, expiry, expires, expiration, renewal",
+    "expiring, expires soon, expired, expirations, renewal, renewals",
   ],
   [
     "Monitors that alerted most",
