@@ -6,15 +6,23 @@ use crate::resource::{Selection, patch_selected};
 use crate::session::client;
 use crate::syntax::UsageError;
 use anyhow::{Result, bail};
-use clap::Arg;
+use clap::{Arg, ArgAction};
 use serde_json::{Value, json};
 
-/// Documents that the positional arguments also contain the labels.
+/// Arguments for `hyperverge monitors label`.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    #[command(flatten)]
+    selection: Selection,
+    /// NAME=VALUE to set a label, or NAME- to remove one.
+    #[arg(index = 2, value_name = "LABEL")]
+    changes: Vec<String>,
+}
+
+/// Limits the selection to one name. With `--label`, that argument is the first label instead.
 pub(super) fn describe_arguments(names: Arg) -> Arg {
-    names.required(true).value_name("ARGUMENT").help(
-        "The monitor's name or ID (unless you use --label), followed by NAME=VALUE to set a label, \
-         or NAME- to remove one",
-    )
+    let name = names.index(1).num_args(1).action(ArgAction::Set).required(true);
+    name.value_name("MONITOR").help("Name or ID of the monitor. Omit it if you use --label")
 }
 
 fn parse_label(text: &str) -> Result<(&str, Value), UsageError> {
@@ -25,8 +33,8 @@ fn parse_label(text: &str) -> Result<(&str, Value), UsageError> {
     Ok((text.strip_suffix('-').ok_or_else(error)?, Value::Null))
 }
 
-pub(super) async fn run(mut selection: Selection) -> Result<()> {
-    let arguments = selection.split_off_arguments();
+pub(super) async fn run(Options { mut selection, changes }: Options) -> Result<()> {
+    let arguments = [selection.split_off_arguments(), changes].concat();
     if arguments.is_empty() {
         bail!(UsageError::new("specify NAME=VALUE to set a label, or NAME- to remove one"));
     }

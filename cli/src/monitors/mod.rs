@@ -41,7 +41,7 @@ pub(crate) enum Command {
     Resume(Selection),
     /// Add or remove the labels of a monitor, or of all monitors with a given label.
     #[command(arg = Selection::label_arg(), mut_arg("names", label::describe_arguments))]
-    Label(Selection),
+    Label(label::Options),
     /// List a monitor's latest check results.
     Results(results::Options),
     /// A released name for `results`, which users also type when they mean `changes`.
@@ -96,7 +96,7 @@ pub(crate) async fn run(command: Command) -> Result<ExitCode> {
         Command::Standard(verb) => verb.run().await,
         Command::Pause(selection) => set_enabled::<Monitor>(selection, false).await,
         Command::Resume(selection) => set_enabled::<Monitor>(selection, true).await,
-        Command::Label(selection) => label::run(selection).await,
+        Command::Label(options) => label::run(options).await,
         Command::Results(options) => results::run(options, false).await,
         Command::History(options) => {
             results::run(options, std::io::stdout().is_terminal()).await?;
