@@ -199,8 +199,8 @@ impl NoticeChecker {
             }
         }
 
-        // Escalations and re-alerts repeat an earlier announcement. `on_call` checks those.
-        if notice.is_low_priority || notice.is_repeat() {
+        // Escalations, re-alerts and handovers repeat an earlier announcement. `on_call` checks those.
+        if notice.is_low_priority || notice.is_repeat() || self.is_handover(ctx, notice) {
             return (Vec::new(), Vec::new());
         }
         if notice.kind != NoticeKind::Resolved {
@@ -238,6 +238,18 @@ impl NoticeChecker {
             violation.into_iter().collect(),
             if is_opening { notice.newly_announced.clone() } else { Vec::new() },
         )
+    }
+
+    /// Returns `true` if the notice only tells a rotation's channels about an announced incident.
+    fn is_handover(&self, ctx: &CheckContext<'_>, notice: &SentNotice) -> bool {
+        let rotations = || ctx.topology.routes.iter().filter_map(|route| route.rotation.as_ref());
+        let takes_turns = |channel: &usize| {
+            rotations().any(|rotation| rotation.channels.contains(&ctx.topology.channels[*channel]))
+        };
+        let tracked = self.incidents.get(&notice.incident);
+        notice.kind == NoticeKind::Opened
+            && tracked.is_some_and(|tracked| tracked.announced_at.is_some())
+            && notice.channels.iter().all(takes_turns)
     }
 
     /// Checks the members that an update adds to an alert. Returns any violations, and the members
