@@ -38,9 +38,10 @@ export function OverrideList({ route, rotation, reload }: RotationProps): JSX.El
     return Number.isNaN(time) ? text : full(time);
   };
   const remove = async (entry: RotationOverride): Promise<void> => {
-    await api.PATCH("/routes/{id}", {
-      ...byId(route.id, route.revision),
-      body: { rotation: { ...rotation, overrides: overrides.filter((other) => other !== entry) } },
+    const remaining = overrides.filter((other) => other !== entry);
+    await api.PUT("/routes/{id}", {
+      ...byId(route.id),
+      body: { ...route, rotation: { ...rotation, overrides: remaining } },
     });
     reload();
   };

@@ -28,6 +28,8 @@ export default {
   "GET /overview": { reason: "The board has the same states in fewer bytes." },
   "DELETE /dead-letters/{id}": { reason: "Discard does the same with POST." },
   "PATCH /routes/{id}": { reason: "The form sends the whole route with PUT." },
+  Rotation: { in: ["notifications/rotation-fields.tsx", "notifications/on-call.tsx"] },
+  RotationOverride: { in: ["notifications/on-call.tsx"] },
   "PUT /channels/{id}": CONSOLE_USES_PATCH,
   "PUT /regions/{id}": CONSOLE_USES_PATCH,
   "PUT /secrets/{id}": CONSOLE_USES_PATCH,
