@@ -6,10 +6,9 @@
 
 use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
-use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::incident::Track;
 use hyperverge_control_core::incident::certificate::{Input, WarningState, plan};
+use hyperverge_control_core::incident::{Incident, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
@@ -110,10 +109,8 @@ async fn plan_changes(
     let is_upgraded = upgrades::applied_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
     let is_enabled = settings.certificates.warnings_enabled(is_upgraded);
 
-    let subjects: Vec<_> = ids.iter().map(MonitorId::to_string).collect();
-    let other_incidents =
-        incidents::load_open_by_category(tx, organisation_id, kind, subjects.clone(), false)
-            .await?;
+    let subjects = ids.iter().map(MonitorId::to_string).collect();
+    let all_open_incidents = incidents::list_open_for_monitors(tx, organisation_id, &ids).await?;
     let mut open_incidents =
         incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
@@ -137,10 +134,8 @@ async fn plan_changes(
             .iter()
             .filter(|monitor| monitor.monitor_id == monitor_id)
             .flat_map(|monitor| &monitor.regions);
-        // An outage's incident stays open while missing regions make the verdict unknown.
-        let other_incident = other_incidents.get(&monitor_id.to_string());
-        let is_down = other_incident.is_some_and(|(incident, _)| incident.finding().is_outage())
-            || verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down);
+        let own_incidents =
+            all_open_incidents.iter().filter(|incident| incident.monitor_id() == Some(monitor_id));
         let input = Input {
             voters: regions
                 .filter(|region| region.vote_exclusion.is_none())
@@ -151,7 +146,8 @@ async fn plan_changes(
             certificates: observed_certs.remove(&monitor_id).unwrap_or_default(),
             warning_state,
             open_incident: open_incident.as_ref(),
-            is_down,
+            verdict: verdicts.get(&monitor_id).map(|state| state.verdict),
+            open_findings: own_incidents.map(Incident::finding).collect(),
             group_wait: settings.correlator.group_wait(),
         };
 

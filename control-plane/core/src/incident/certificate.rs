@@ -5,8 +5,8 @@
 //! certificate resolves the incident.
 
 use super::{
-    Change, Condition, Details, Failure, NotifyPolicy, OpenIncident, Resolution, reconcile,
-    severity,
+    Change, Condition, Details, Failure, Finding, NotifyPolicy, OpenIncident, Resolution,
+    reconcile, severity,
 };
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
 use crate::recovery::{FailedRegion, IncidentCloseReason, Proof};
@@ -52,9 +52,19 @@ pub struct Input<'a> {
     pub voters: BTreeSet<String>,
     pub warning_state: WarningState,
     pub open_incident: Option<&'a OpenIncident>,
-    /// Whether the monitor is down, in which case new warnings are deferred.
-    pub is_down: bool,
+    pub verdict: Option<Verdict>,
+    /// What each of the monitor's open incidents reports.
+    pub open_findings: Vec<Finding>,
     pub group_wait: TimeDelta,
+}
+
+impl Input<'_> {
+    /// Returns `true` during an outage, which defers new warnings. Its incident stays open while
+    /// missing regions make the verdict unknown.
+    fn is_down(&self) -> bool {
+        self.verdict == Some(Verdict::Down)
+            || self.open_findings.iter().any(|finding| finding.is_outage())
+    }
 }
 
 /// The planned changes to one monitor's certificate warnings.
@@ -124,7 +134,7 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
         && (open_incident.is_none() || due_warnings.expires_at <= warning_state.expires_at)
     {
         let should_warn =
-            open_incident.map_or(!input.is_down, |_| due_warnings.count > warning_state.count);
+            open_incident.map_or(!input.is_down(), |_| due_warnings.count > warning_state.count);
         return if should_warn {
             (expiry_warning(input, earliest, now).into(), Some(due_warnings))
         } else {
