@@ -75,17 +75,21 @@ pub fn open_retroactively(
 }
 
 /// Resolves an open incident because the verdict history shows that the monitor wasn't down during
-/// `up_period`.
+/// `up_period`. `delay` is why the outage's results arrived late, if they did.
 pub fn resolve_retroactively(
     spec: &MonitorSpec,
     open_incident: &OpenIncident,
     up_period: &Range<Timestamp>,
     end: ResolutionOutcome,
+    delay: Option<DetectionDelay>,
     now: Timestamp,
 ) -> Option<Change> {
+    let was_detected_late =
+        !open_incident.is_announced() && up_period.start < open_incident.opened_at;
+    let delay = delay.filter(|_| was_detected_late);
     let relapse_note = format!(". A new incident started on {}", format_utc(up_period.end));
     let (summary, details) =
-        describe_resolution(spec, open_incident, up_period.start, end, &relapse_note, None);
+        describe_resolution(spec, open_incident, up_period.start, end, &relapse_note, delay);
     let reason = format!(
         "check results show that the monitor was up {}",
         format_time_range(up_period.start, Some(up_period.end))

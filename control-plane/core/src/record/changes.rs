@@ -256,8 +256,9 @@ impl Repairer<'_> {
             open_incident.details.crash_loop = self.crash_loop(outage);
         }
 
+        let delay = self.delay_reason(&(started_at..recovered_at));
         let resolution =
-            resolve_retroactively(spec, &open_incident, &up_period, outcome, self.now)?;
+            resolve_retroactively(spec, &open_incident, &up_period, outcome, delay, self.now)?;
         // The live verdict of an unconfirmed outage is unknown, so an alert for `down` would never be due.
         let verdict = if next.is_unconfirmed() { Verdict::Unknown } else { Verdict::Down };
         let evaluation = Evaluation { verdict, ..next.worst_evaluation.clone() };

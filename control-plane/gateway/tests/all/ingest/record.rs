@@ -256,6 +256,26 @@ async fn recovery_reported_late_splits_incident_in_two() {
 }
 
 #[tokio::test]
+async fn split_outage_that_was_never_announced_says_that_it_is_late() {
+    on_both_databases(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let monitor = fleet.add_monitor("shop").await;
+        let first_outage = 5..40;
+        let second_outage = 70..200;
+        report_from_all(&mut fleet, monitor, 0..10, &first_outage).await;
+        report_from_all(&mut fleet, monitor, 90..99, &second_outage).await;
+        report_from_all(&mut fleet, monitor, 10..60, &first_outage).await;
+        report_from_all(&mut fleet, monitor, 60..90, &second_outage).await;
+        recalculate_history(&fleet).await;
+
+        let [_, resolved] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        assert!(resolved.summary.contains("A new incident started"), "{resolved:?}");
+        assert!(resolved.summary.contains("Reported late because"), "{resolved:?}");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn split_incident_does_not_inherit_earlier_recovery_time() {
     const STORE_FIRST_RECOVERY: &str = "UPDATE monitor_states
         SET verdict = 'unknown', recovered_at = (SELECT MIN(started_at) + 35000 FROM incidents)";
