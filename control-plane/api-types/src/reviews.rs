@@ -28,12 +28,12 @@ pub struct AlertCount {
     pub monitor_id: Uuid,
     /// The monitor's current name.
     pub monitor: String,
-    /// The number of incidents that triggered an alert. Each counts once, regardless of reminders
-    /// and of how many channels received it.
+    /// The number of incidents whose alert reached a channel. Each counts once, regardless of
+    /// reminders and of how many channels received it.
     pub alerts: u64,
     /// The number of incidents, including those that were silenced or too minor for an alert.
     pub incidents: u64,
-    /// The combined duration of those incidents within the period.
+    /// How long any of those incidents was ongoing within the period.
     pub duration_seconds: u64,
     /// When the latest incident started.
     pub last_started_at: Timestamp,

@@ -31,16 +31,28 @@ pub async fn list_certificates(
 ) -> Result<Vec<MonitorExpiry>, StoreError> {
     // A baseline keeps its certificate while the target is down, but only the last one that it saw.
     // Warnings also cover a host whose servers present different certificates.
-    const SQL: &str = "SELECT m.id, m.name, m.open_spec, MIN(o.expires_at) AS expires_at
-        FROM (
-            SELECT s.monitor_id, b.certificate_expires_s * 1000 AS expires_at, b.target_revision
+    // An offline region's certificate is outdated if another region has since seen a renewal.
+    const SQL: &str = "WITH seen AS (
+            SELECT s.monitor_id, b.certificate_expires_s * 1000 AS expires_at, b.target_revision,
+                EXISTS (SELECT 1 FROM series t CROSS JOIN bands n
+                    WHERE t.organisation_id = $1 AND t.monitor_id = s.monitor_id AND n.series = t.id
+                        AND n.certificate_expires_s > b.certificate_expires_s
+                        AND n.certificate_since * 1000 > COALESCE(
+                            (SELECT MAX(due_us) FROM checks WHERE series = s.id), b.read_until_us)
+                ) AS is_outdated
             FROM bands b CROSS JOIN series s
             WHERE b.certificate_expires_s <= $3 AND s.id = b.series AND s.organisation_id = $1
                 AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
                     AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
                     AND a.ended_at IS NULL)
+        )
+        SELECT m.id, m.name, m.open_spec, MIN(o.expires_at) AS expires_at
+        FROM (
+            SELECT monitor_id, expires_at, target_revision FROM seen WHERE NOT is_outdated
             UNION ALL SELECT monitor_id, expires_at, NULL FROM expiring_certificates
             WHERE organisation_id = $1 AND warnings > 0 AND expires_at <= $2
+                AND (monitor_id, expires_at) NOT IN
+                    (SELECT monitor_id, expires_at FROM seen WHERE is_outdated)
         ) o CROSS JOIN monitors m
         WHERE m.organisation_id = $1 AND m.id = o.monitor_id AND m.enabled
             AND COALESCE(o.target_revision, m.target_revision) = m.target_revision

@@ -179,7 +179,7 @@ macro_rules! from_row {
 /// `Vec<Uuid>` with `uuids`, or a `Vec<String>` with `texts`.
 #[macro_export]
 macro_rules! in_list_sql {
-    ($tx:expr, $before:literal, uuids $list:literal, $after:literal) => {
+    ($tx:expr, $before:expr, uuids $list:literal, $after:literal) => {
         match $tx.dialect() {
             $crate::Dialect::Sqlite => {
                 concat!($before, "IN (SELECT unhex(value) FROM json_each(", $list, "))", $after)

@@ -3,8 +3,9 @@
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::MonitorId;
-use hyperverge_control_core::time::{TimeDelta, TimestampMicros};
+use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_scheduler::certificates;
+use hyperverge_control_store::incidents::counts;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{certificates as watched, states};
 use hyperverge_protocol::wire::{Details, Outcome, TlsDetails};
@@ -145,6 +146,31 @@ async fn open_outage_defers_certificate_warning_while_the_verdict_is_unknown() {
 
         observe_certificate(&mut env, &shop, DAY, 365 * DAY).await;
         assert_eq!(env.incidents().await.len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn alert_counts_skip_overlaps_and_undelivered_alerts() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        let shop = [env.create_monitor("shop", "shop.example", json!({})).await];
+        env.set_failing_regions(&shop, &[]).await;
+        observe_certificate(&mut env, &shop, DAY, 365 * DAY).await;
+        env.set_failing_regions(&shop, &[0, 1]).await;
+        env.make_notifications_due().await;
+        env.run_correlator().await;
+
+        let mut tx = env.begin().await;
+        for sql in [
+            "UPDATE deliveries SET state = 'dead' WHERE state = 'pending'",
+            "UPDATE incidents SET started_at = CASE WHEN track = 'certificate' THEN 1000 ELSE 4000 END",
+        ] {
+            assert_ne!(tx.execute(sql, Vec::new()).await.unwrap(), 0);
+        }
+        let period = Timestamp::UNIX_EPOCH..Timestamp::from_secs(10);
+        let counts = counts::count_by_monitor(&mut tx, env.organisation(), period).await.unwrap();
+        assert_eq!((counts[0].incidents, counts[0].alerts, counts[0].duration_ms), (2, 1, 9_000));
     })
     .await;
 }

@@ -8,6 +8,7 @@ pub mod marks;
 mod reception;
 
 pub use destinations::{load_reached_recipients, record_channel_edit};
+pub(crate) use reception::reception_sql;
 pub use reception::{find_notified_groups, find_undelivered, load_delivery_statuses};
 
 use super::{Row, StoreError, Tx, encode_json_rows, encode_json_uuid, to_json_column};
@@ -97,7 +98,7 @@ pub async fn load_outboxes(
     let sql = crate::in_list_sql!(tx, "SELECT incident_id, channel_id,
             COALESCE(MAX(CASE WHEN kind <> 'reminder' OR state <> 'superseded' OR outcome_unknown
                 OR summary_id IS NOT NULL THEN created_at END), MIN(created_at)) AS at,
-            MIN(event_number) AS first_event,
+            MIN(event_number) AS first_event, MIN(created_at) AS first_at,
             MAX(CASE WHEN kind = 'resolved' THEN created_at END) AS ended_at,
             MAX(CASE WHEN kind = 'resolved' THEN event_number END) AS end_event,
             COUNT(CASE WHEN state = 'pending' THEN 1 END) AS pending
@@ -108,7 +109,7 @@ pub async fn load_outboxes(
     for row in &tx.fetch_all(sql, params![organisation_id, primary_incident_ids]).await? {
         let is_resolved = row.get::<Option<Timestamp>>("ended_at")? == Some(row.get("at")?);
         let outbox = from_row!(row => Outbox {
-            get: at, first_event;
+            get: at, first_event, first_at;
             .. end_event: row.get::<Option<i64>>("end_event")?.filter(|_| is_resolved),
             is_pending: row.get::<i64>("pending")? > 0,
         });

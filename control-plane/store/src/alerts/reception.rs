@@ -8,6 +8,24 @@ use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationI
 use hyperverge_control_core::paging::AlertDeliveryStatus;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// SQL for the status of each message about an alert's member `m`: 0 if it failed, 1 if it is pending,
+/// or 2 if it was accepted.
+macro_rules! reception_sql {
+    (status) => {
+        "CASE WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
+            WHEN d.state = 'superseded' AND NOT d.outcome_unknown THEN 0
+            WHEN COALESCE(s.state, d.state) IN ('dead', 'discarded') THEN 0
+            ELSE 2 END"
+    };
+    (tables) => {
+        "alert_members m
+        LEFT JOIN deliveries d ON d.organisation_id = m.organisation_id AND d.incident_id = m.lead_id
+            AND d.event_number >= m.event_number AND d.channel_id = m.channel_id
+        LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id"
+    };
+}
+pub(crate) use reception_sql;
+
 /// Returns delivery statuses, keyed by incident ID and then by channel ID.
 ///
 /// If a notification was merged into a summary message, the summary's status is used. A delivery
@@ -18,16 +36,9 @@ pub async fn load_delivery_statuses(
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
-            WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
-            WHEN d.state = 'superseded' AND NOT d.outcome_unknown THEN 0
-            WHEN COALESCE(s.state, d.state) IN ('dead', 'discarded') THEN 0
-            ELSE 2 END AS BIGINT)) AS reception
-        FROM alert_members m
-        LEFT JOIN deliveries d ON d.organisation_id = m.organisation_id AND d.incident_id = m.lead_id
-            AND d.event_number >= m.event_number AND d.channel_id = m.channel_id
-        LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
-        WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
+    let sql = crate::in_list_sql!(tx, concat!("SELECT m.incident_id, m.channel_id, MAX(CAST(",
+        reception_sql!(status), " AS BIGINT)) AS reception FROM ", reception_sql!(tables), "
+        WHERE m.organisation_id = $1 AND m.incident_id "), uuids "$2", " GROUP BY m.incident_id, m.channel_id");
 
     let mut statuses: BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>> =
         BTreeMap::new();

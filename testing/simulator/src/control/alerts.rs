@@ -76,8 +76,9 @@ pub(super) fn reconcile(
         let key = AlertKey { lead: notice.incident_id, channel_id: message.channel_id };
         let first_event =
             db.outbox.get(&key).map_or(notice.event_number, |entry| entry.first_event);
+        let first_at = db.outbox.get(&key).map_or(now, |entry| entry.first_at);
         let end_event = (notice.kind == NoticeKind::Resolved).then_some(notice.event_number);
-        db.outbox.put(key, Outbox { first_event, at: now, end_event, is_pending: false });
+        db.outbox.put(key, Outbox { first_event, first_at, at: now, end_event, is_pending: false });
         events.push(ControlEvent::MessageSent(to_channel_message(db, &message)));
         messages_by_event.entry((key.lead, notice.event_number)).or_default().push(message);
     }

@@ -34,11 +34,12 @@ impl<'a> Reconciler<'a> {
     pub(super) fn apply_escalations(&mut self, sent_alerts: &mut SentAlerts) -> DueSteps {
         let snapshot = self.snapshot;
         let mut steps = DueSteps::new();
-        let has_follow_ups =
-            |active: &&ActiveRoute| !active.route.escalate.is_empty() || active.shift.is_some();
-        for ActiveRoute { route, since, shift } in
-            self.recipients.active.iter().filter(has_follow_ups)
+        for (index, ActiveRoute { route, since, shift }) in
+            self.recipients.active.iter().enumerate()
         {
+            if route.escalate.is_empty() && shift.is_none() {
+                continue;
+            }
             let mut incidents_by_alert: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
             for incident in
                 snapshot.paging.incidents.values().filter(|incident| self.needs_attention(incident))
@@ -54,48 +55,70 @@ impl<'a> Reconciler<'a> {
                         .push(incident);
                 }
             }
-            for matched_incidents in incidents_by_alert.values() {
-                if let Some(shift) = shift {
-                    self.remind_incoming_channel(matched_incidents, shift, sent_alerts, &mut steps);
+            for (lead_id, incidents) in &incidents_by_alert {
+                let mut since = *since;
+                let on_call = shift.as_ref().and_then(|shift| {
+                    let names = std::slice::from_ref(&shift.channel);
+                    Some((shift, self.recipients.channels_by_name(names).next()?))
+                });
+                if let Some((shift, channel_id)) = on_call {
+                    let alerted_at = self.first_alerted_at(incidents, channel_id, sent_alerts);
+                    since = alerted_at.map_or(since, |at| at.max(since));
+                    self.handovers.insert((index, *lead_id), since);
+                    let reminder =
+                        self.handover_reminder(incidents, shift, channel_id, sent_alerts);
+                    if let Some((key, follow_up)) = reminder {
+                        steps.entry(key).or_insert(follow_up);
+                    }
                 }
-                self.apply_route_steps(matched_incidents, route, *since, sent_alerts, &mut steps);
+                self.apply_route_steps(incidents, route, since, sent_alerts, &mut steps);
             }
         }
         steps
     }
 
-    /// Sends one reminder to a channel that comes on call with an alert that it received earlier, for
-    /// example before an override.
-    fn remind_incoming_channel(
+    /// Returns when a channel first heard of any of the incidents. This can be long after its shift
+    /// started, for example if an edit put it on call, or the control plane was down at the handover.
+    fn first_alerted_at(
+        &self,
+        incidents: &[&Incident],
+        channel_id: ChannelId,
+        sent_alerts: &SentAlerts,
+    ) -> Option<Timestamp> {
+        let first_message_at = |incident: &&Incident| {
+            let membership = sent_alerts.get(incident.id, channel_id)?;
+            let outbox = self.snapshot.outbox.get(&membership.key);
+            // Without stored messages, the alert is either about to be sent, or very old.
+            let is_unsent = membership.event_number.is_none();
+            outbox.map(|entry| entry.first_at).or(is_unsent.then_some(self.now))
+        };
+        incidents.iter().filter_map(first_message_at).min()
+    }
+
+    /// Returns the one reminder for a channel that comes on call with an alert that it received
+    /// earlier, for example before an override.
+    fn handover_reminder(
         &mut self,
         incidents: &[&Incident],
         shift: &Shift,
+        channel_id: ChannelId,
         sent_alerts: &SentAlerts,
-        steps: &mut DueSteps,
-    ) {
-        let Some(channel_id) =
-            self.recipients.channels_by_name(std::slice::from_ref(&shift.channel)).next()
-        else {
-            return;
-        };
+    ) -> Option<(AlertKey, NoticeFollowUp)> {
         let is_stale = |outbox: &Outbox| {
             outbox.end_event.is_none() && outbox.at < shift.from - HANDOVER_QUIET_PERIOD
         };
-        for incident in incidents {
-            let key = sent_alerts.alert_key(incident.id, channel_id);
+        let (incident, key) = incidents.iter().find_map(|incident| {
+            let key = sent_alerts.alert_key(incident.id, channel_id)?;
             let is_outage = incident.monitor_id().is_some() && incident.finding().is_outage();
-            let Some(key) =
-                key.filter(|key| is_outage && self.snapshot.outbox.get(key).is_some_and(is_stale))
-            else {
-                continue;
-            };
-            if self.is_awaiting_results(incidents) {
-                return self.schedule_at(incident, self.now + RESUME_POLL_INTERVAL);
-            }
-            let unacknowledged = self.now - announced_at(incident);
-            steps.entry(key).or_insert(NoticeFollowUp { unacknowledged, route: None, step: None });
-            return;
+            let is_due = is_outage && self.snapshot.outbox.get(&key).is_some_and(is_stale);
+            is_due.then_some((incident, key))
+        })?;
+        if self.is_awaiting_results(incidents) {
+            self.schedule_at(incident, self.now + RESUME_POLL_INTERVAL);
+            return None;
         }
+        let unacknowledged = self.now - announced_at(incident);
+        Some((key, NoticeFollowUp { unacknowledged, route: None, step: None }))
     }
 
     fn apply_route_steps(
@@ -234,7 +257,10 @@ impl<'a> Reconciler<'a> {
     /// no reminders just because it is now the backup.
     fn may_have_escalated_to(&self, incident: &Incident, channel_id: ChannelId) -> bool {
         let attributes = self.snapshot.paging.routing_attributes(incident);
-        self.recipients.active.iter().any(|ActiveRoute { route, since, .. }| {
+        let lead_id = self.snapshot.lead_id(incident);
+        self.recipients.active.iter().enumerate().any(|(index, active)| {
+            let route = &active.route;
+            let since = self.handovers.get(&(index, lead_id)).unwrap_or(&active.since);
             let steps =
                 route.escalate.iter().filter(|step| since.saturating_add(step.after()) <= self.now);
             let mut channels =

@@ -160,7 +160,9 @@ impl AlertSnapshot {
         self.apply_exemptions(&changes.silence_exemptions);
         for message in &changes.messages {
             let first_event = message.notice.event_number;
-            let outbox_entry = Outbox { first_event, at, end_event: None, is_pending: false };
+            let first_at = self.outbox.get(&alert_key(message)).map_or(at, |entry| entry.first_at);
+            let outbox_entry =
+                Outbox { first_event, first_at, at, end_event: None, is_pending: false };
             self.outbox.insert(alert_key(message), outbox_entry);
             self.reached_recipients.remove(&alert_key(message));
         }

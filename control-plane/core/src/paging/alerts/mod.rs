@@ -185,6 +185,9 @@ struct Reconciler<'a> {
     events: BTreeMap<IncidentId, Vec<(String, Vec<ChannelId>)>>,
     /// The groups that have been reported in a message.
     notified_groups: BTreeSet<GroupId>,
+    /// When the channel on call took over each alert, keyed by the index of the active route and the
+    /// ID of the alert's primary incident.
+    handovers: BTreeMap<(usize, IncidentId), Timestamp>,
     changes: AlertChanges,
 }
 
@@ -212,6 +215,7 @@ impl<'a> Reconciler<'a> {
             owners: OnceCell::new(),
             events,
             notified_groups,
+            handovers: BTreeMap::new(),
             changes,
         }
     }
@@ -332,7 +336,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Says which of the channels are on call for an alert. The timeline stores this, because the
-    /// rotation may be edited later.
+    /// rotation may be edited later. It omits the shift's start, which an earlier edit may have moved.
     fn describe_shifts(
         &self,
         lead_id: IncidentId,
@@ -348,10 +352,7 @@ impl<'a> Reconciler<'a> {
             });
             let until =
                 shift.until.map(|at| format!(" until {}", format_utc(at))).unwrap_or_default();
-            let from = format_utc(shift.from);
-            is_match.then(|| {
-                format!("; {} is on call for {} from {from}{until}", shift.channel, route.name)
-            })
+            is_match.then(|| format!("; {} is on call for {}{until}", shift.channel, route.name))
         })
     }
 }

@@ -105,6 +105,8 @@ impl AlertLevel {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outbox {
     pub first_event: i64,
+    /// When the first message was created.
+    pub first_at: Timestamp,
     /// When the latest message was created.
     pub at: Timestamp,
     /// Event number of the latest message, if that message resolved the alert.
@@ -154,7 +156,15 @@ impl SentAlerts {
         incident_id: IncidentId,
         channel_id: ChannelId,
     ) -> Option<AlertKey> {
-        self.open_memberships.get(&(incident_id, channel_id)).map(|row| row.key)
+        self.get(incident_id, channel_id).map(|row| row.key)
+    }
+
+    pub(super) fn get(
+        &self,
+        incident_id: IncidentId,
+        channel_id: ChannelId,
+    ) -> Option<&AlertMembership> {
+        self.open_memberships.get(&(incident_id, channel_id))
     }
 
     pub(super) fn insert(&mut self, row: AlertMembership) {
