@@ -12,7 +12,7 @@ pub(super) struct DnsProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     query_name: String,
-    query_type: RecordType,
+    query_type: Option<RecordType>,
     transport_protocol: DnsTransport,
     dns_over_tls: bool,
     tls_config: TlsConfig,
@@ -37,7 +37,7 @@ impl DnsProber {
         let spec = &mut draft.spec;
         spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         spec.dns.server = Some(server.to_owned());
-        spec.dns.record = self.query_type;
+        spec.dns.record = self.query_type.unwrap_or_default();
         spec.dns.transport =
             if self.dns_over_tls { DnsTransport::Tls } else { self.transport_protocol };
         spec.dns.recursion = self.recursion_desired.unwrap_or(true);
@@ -45,6 +45,9 @@ impl DnsProber {
         spec.assert = self.assertions();
         self.tls_config.apply_to(&mut draft);
         draft.note_empty_dns_answer();
+        if self.query_type.is_none() {
+            draft.notes.push("the default query type ANY (the monitor queries A records)");
+        }
         draft
     }
 
@@ -54,7 +57,9 @@ impl DnsProber {
     /// each assertion reconstructs the line.
     fn assertions(&self) -> Vec<String> {
         let name = json!(format!("{}.\t", self.query_name.trim_end_matches('.')));
-        let kind = json!(self.query_type).as_str().map(|kind| format!("\tIN\t{kind}\t"));
+        let kind = json!(self.query_type.unwrap_or_default())
+            .as_str()
+            .map(|kind| format!("\tIN\t{kind}\t"));
         let line = format!("({name} + string(dns.ttl) + {} + data)", json!(kind));
         let match_expression = |pattern: &String| format!("{line}.matches({})", json!(pattern));
 

@@ -69,6 +69,10 @@ scrape_configs:
     let imported = convert(&parse_yaml(modules), &parse_yaml(jobs));
     let [(_, note)] = &imported.omissions()[..] else { panic!("{imported:?}") };
     assert!(note.contains("empty NOERROR response"), "{note}");
+
+    let modules = modules.replace(", query_type: A", "");
+    let imported = convert(&parse_yaml(&modules), &parse_yaml(jobs));
+    assert!(format!("{:?}", imported.omissions()).contains("query type ANY"), "{imported:?}");
 }
 
 #[test]
