@@ -11,6 +11,17 @@ use jiff::tz::TimeZone;
 use std::convert::Infallible;
 use std::io::IsTerminal;
 
+/// Selects a period in the past.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PeriodArgs {
+    /// Start of the period, such as 2027-01-31 or 7d.
+    #[arg(long, aliases = ["from", "last"], value_name = "TIME", value_parser = expand_past)]
+    pub(crate) since: Option<String>,
+    /// End of the period. A date includes that whole day.
+    #[arg(long, alias = "to", value_name = "TIME", value_parser = expand_range_end)]
+    pub(crate) until: Option<String>,
+}
+
 /// Returns the time zone in `TZ`, falling back to the system's time zone and then to UTC.
 pub(crate) fn local_zone() -> TimeZone {
     let name = std::env::var("TZ").or_else(|_| iana_time_zone::get_timezone()).unwrap_or_default();
@@ -84,6 +95,21 @@ pub(crate) fn expand_future_in(text: &str, zone: TimeZone) -> String {
     }
 }
 
+/// Like [`expand_future_in`], for the end of a period. A duration counts from `start`, and a time of
+/// day means its next occurrence after `start`.
+pub(crate) fn expand_end_in(text: &str, start: Timestamp, zone: TimeZone) -> String {
+    let text = &normalise_value(text);
+    if Time::strptime("%H:%M", text).is_ok() {
+        let on_day = |day| parse_day(&format!("{day} {text}"), start, zone.clone());
+        let next = ["today", "tomorrow"].into_iter().filter_map(on_day).find(|at| *at > start);
+        return next.map_or_else(|| text.clone(), |at| at.to_string());
+    }
+    match text.parse() {
+        Ok(span) if !text.contains(':') => add_span(start, span).to_string(),
+        _ => expand_future_in(text, zone),
+    }
+}
+
 fn expand_day(text: &str, zone: TimeZone) -> String {
     parse_day(text, clock::now(), zone).map_or_else(|| text.to_owned(), |at| at.to_string())
 }
@@ -115,6 +141,16 @@ mod tests {
         assert_eq!(parse("today"), "2027-01-01T23:00:00Z".parse().ok());
         assert_eq!(parse("22:00"), "2027-01-02T21:00:00Z".parse().ok());
         assert_eq!(parse("now"), Some(now));
+    }
+
+    #[test]
+    fn end_of_period_is_relative_to_its_start() {
+        let start = "2027-01-12T17:00:00Z".parse().unwrap();
+        let zone = TimeZone::get("Europe/Berlin").unwrap();
+        let end = |text| expand_end_in(text, start, zone.clone()).parse::<Timestamp>().ok();
+        assert_eq!(end("12h"), "2027-01-13T05:00:00Z".parse().ok());
+        assert_eq!(end("09:00"), "2027-01-13T08:00:00Z".parse().ok());
+        assert_eq!(end("22:00"), "2027-01-12T21:00:00Z".parse().ok());
     }
 
     #[test]

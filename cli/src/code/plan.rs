@@ -4,7 +4,7 @@ use super::read::{self, Resource};
 use super::{PlanArgs, diff, rules, source};
 use crate::client::{Client, ClientError};
 use crate::session::{Output, decode_response, validation_error};
-use crate::{print, teams};
+use crate::teams;
 use anyhow::{Result, bail, ensure};
 use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult};
 use hyperverge_control_core::audit::Changes;
@@ -138,12 +138,6 @@ impl Plan {
             let resource = item.index.and_then(|index| self.resources.get(index));
             errors
                 .extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
-        }
-
-        if !self.is_managed
-            && errors.iter().any(|error| error.rule.contains("managed by the source"))
-        {
-            print::stderr_line("If these files belong to that source, add --source NAME.");
         }
 
         let detail = if outcome.result.truncated {

@@ -3,7 +3,9 @@
 use super::defaults::{self, Defaults, is_defaults};
 use super::kind::Kind;
 use super::{parse, source};
+use crate::import::is_foreign_format;
 use crate::malformed::MalformedFileError;
+use crate::print;
 use anyhow::{Context, Result, bail};
 use hyperverge_import::format_yaml_error;
 use hyperverge_import::variables::{self, Environment, UnsetVariable};
@@ -256,5 +258,10 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
             error.location().map(|position| format!(":{}", position.line())).unwrap_or_default();
         MalformedFileError::new(format!("{name}{line}"), format_yaml_error(&error))
     })?;
+    let is_resource =
+        |(_, fields): &(u64, Value)| fields.get("kind").or(fields.get("target")).is_some();
+    if !entries.iter().any(is_resource) && is_foreign_format(&bytes) {
+        print::stderr_line(&format!("To convert {name}, run `hyperverge import {name}`."));
+    }
     entries.into_iter().map(to_resource).collect()
 }

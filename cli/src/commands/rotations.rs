@@ -6,14 +6,20 @@ use crate::print::{self, display_or_empty, row};
 use crate::resource::{Flag, Format, Resource, ResourceArg, Verb};
 use crate::session::{Output, client};
 use crate::{clock, fields, times};
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use hyperverge_api_types::{NewOverride, OnCall, Route, Shift, Timestamp};
+use hyperverge_control_core::notification::rotation::{Override, Rotation};
 use jiff::tz::TimeZone;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(super) const FLAGS: &[Flag] = &[
     Flag::list("rotation", "CHANNEL", "Channels that take turns to be on call, in order")
         .field("rotation.channels"),
+    Flag::new("add-to-rotation", "CHANNEL", "Add a channel to the end of the rotation")
+        .adds_to("rotation.channels"),
+    Flag::new("remove-from-rotation", "CHANNEL", "Remove a channel from the rotation")
+        .removes_from("rotation.channels"),
     Flag::new("every", "DURATION", "Length of a shift in whole days. Defaults to 7d")
         .field("rotation.every"),
     Flag::new(
@@ -37,13 +43,15 @@ pub(super) const FLAGS: &[Flag] = &[
         .conflicts_with(&["rotation", "every", "starts", "time-zone", "escalate-after"]),
 ];
 
-/// Completes a new rotation with weekly shifts that start now, in the user's time zone.
+/// Completes a new rotation with shifts that start now, in the user's time zone.
 pub(super) fn fill_defaults(body: &mut Value) {
     let Some(rotation) = body.get_mut("rotation").filter(|rotation| rotation.is_object()) else {
         return;
     };
     let now = clock::now();
-    fields::set_default(rotation, "every", json!("7d"));
+    if let Some(every) = rotation["every"].as_str() {
+        rotation["every"] = json!(expand_shift_length(every));
+    }
     fields::set_default(rotation, "starts", json!(Timestamp(now.0 - now.0 % 60_000)));
     fields::set_default(
         rotation,
@@ -51,24 +59,35 @@ pub(super) fn fill_defaults(body: &mut Value) {
         json!(times::local_zone().iana_name().unwrap_or("UTC")),
     );
     if let Some(starts) = rotation["starts"].as_str() {
-        rotation["starts"] = json!(expand_time(starts, rotation));
+        let zone = rotation["time_zone"].as_str().and_then(|name| TimeZone::get(name.trim()).ok());
+        if let Some(zone) = zone {
+            rotation["starts"] = json!(times::expand_future_in(starts, zone));
+        }
     }
 }
 
-/// Expands a time such as `tomorrow 18:00` in the rotation's time zone.
-fn expand_time(text: &str, rotation: &Value) -> String {
-    let zone = rotation["time_zone"].as_str().and_then(|name| TimeZone::get(name.trim()).ok());
-    zone.map_or_else(|| text.to_owned(), |zone| times::expand_future_in(text, zone))
+/// Converts `daily`, `weekly` or a number of days to a duration.
+fn expand_shift_length(text: &str) -> String {
+    match text.trim().to_lowercase().as_str() {
+        "day" | "daily" => "1d".to_owned(),
+        "week" | "weekly" => "7d".to_owned(),
+        days if days.parse::<u32>().is_ok() => format!("{days}d"),
+        _ => text.to_owned(),
+    }
 }
 
 /// Describes the shifts, for example as `ann (on call until 11 Jan 2027, 09:00 CET, then ben)`.
 pub(super) fn describe_on_call(OnCall { current, next, .. }: &OnCall) -> String {
-    let channel = current.as_ref().map_or("nobody", |shift| &shift.channel);
-    match next {
-        Some(Shift { channel: next_channel, from, .. }) => {
-            format!("{channel} (on call until {}, then {next_channel})", times::display(*from))
+    match (current, next) {
+        (Some(current), Some(Shift { channel, from, .. })) => {
+            let handover = times::display(*from);
+            format!("{} (on call until {handover}, then {channel})", current.channel)
         }
-        None => format!("{channel} (on call)"),
+        (Some(current), None) => format!("{} (on call)", current.channel),
+        (None, Some(Shift { channel, from, .. })) => {
+            format!("{channel} (on call from {})", times::display(*from))
+        }
+        (None, None) => "nobody on call".to_owned(),
     }
 }
 
@@ -109,11 +128,11 @@ pub(crate) struct OverrideOptions {
     /// When it takes over, such as 2027-01-12T18:00 in the rotation's time zone. Defaults to now.
     #[arg(long, aliases = ["start", "starts"], value_name = "TIME")]
     from: Option<String>,
-    /// When it hands back, or a duration from now such as 12h. Defaults to the end of the shift.
+    /// When it hands back, or a duration such as 12h. Defaults to the end of the shift.
     #[arg(long, aliases = ["to", "end"], value_name = "TIME")]
     until: Option<String>,
-    /// Remove all of the route's overrides instead.
-    #[arg(long, conflicts_with_all = ["channel", "from", "until"])]
+    /// Remove overrides instead: all of them, or only those that match --channel and --from.
+    #[arg(long, aliases = ["remove", "delete"], conflicts_with = "until")]
     clear: bool,
     #[command(flatten)]
     output: Output,
@@ -124,26 +143,40 @@ impl OverrideOptions {
         let client = client()?;
         let path = Route::resolve_path(&client, &self.route.name_or_id).await?;
         let route: Value = client.get(&path).await?;
-        ensure!(route["rotation"].is_object(), "{} has no rotation", self.route.name_or_id);
-        let response: Value = if let Some(channel) = self.channel {
-            let expand =
-                |time: Option<String>| time.map(|time| expand_time(&time, &route["rotation"]));
-            let request =
-                NewOverride { channel, from: expand(self.from), until: expand(self.until) };
-            client.post(&format!("{path}/overrides"), &request).await?
-        } else {
-            client
-                .patch(&format!("{path}?merge=true"), &json!({ "rotation": { "overrides": [] } }))
-                .await?
+        let rotation = Option::<Rotation>::deserialize(&route["rotation"])?;
+        let rotation =
+            rotation.with_context(|| format!("{} has no rotation", self.route.name_or_id))?;
+        let zone = TimeZone::get(rotation.time_zone.trim())?;
+        let from = self.from.map(|time| times::expand_future_in(&time, zone.clone()));
+        let start = from.as_ref().and_then(|time| rotation.parse_time(time));
+
+        let (response, verb, changed): (Value, _, _) = match self.channel {
+            Some(channel) if !self.clear => {
+                let start = start.map_or_else(clock::now, Timestamp::from);
+                let until = self.until.map(|time| times::expand_end_in(&time, start, zone));
+                let request = NewOverride { channel, from, until };
+                let saved: Value = client.post(&format!("{path}/overrides"), &request).await?;
+                let overrides = Vec::<Override>::deserialize(&saved["rotation"]["overrides"])?;
+                (saved, "Added", Vec::from_iter(overrides.last().cloned()))
+            }
+            channel => {
+                let is_selected = |entry: &Override| {
+                    channel.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(&entry.channel))
+                        && (from.is_none() || rotation.parse_time(&entry.from) == start)
+                };
+                let (removed, kept): (Vec<_>, Vec<_>) =
+                    rotation.overrides().iter().cloned().partition(is_selected);
+                ensure!(!removed.is_empty() || kept.is_empty(), "no override matches");
+                let patch =
+                    json!({ "revision": route["revision"], "rotation": { "overrides": kept } });
+                (client.patch(&format!("{path}?merge=true"), &patch).await?, "Removed", removed)
+            }
         };
 
         self.output.print(&response, |route: &Route| {
-            let overrides = response["rotation"]["overrides"].as_array();
-            if let Some(added) = overrides.and_then(|overrides| overrides.last()) {
-                let [channel, from, until] =
-                    ["channel", "from", "until"].map(|field| print::format_value(&added[field]));
+            for Override { channel, from, until } in &changed {
                 print::line(&format!(
-                    "Added an override for {channel}, from {from} until {until}."
+                    "{verb} an override for {channel}, from {from} until {until}."
                 ));
             }
             print_shifts(std::slice::from_ref(route));

@@ -207,6 +207,10 @@ impl RoutesCommand {
                                 describe_on_call(on_call)
                             ));
                         }
+                        let steps = format_list(&json!(route.escalate));
+                        if !steps.is_empty() {
+                            print::stderr_line(&format!("{} escalates {steps}", route.name));
+                        }
                     }
                     describe_suppressions(result).for_each(|note| print::stderr_line(&note));
                 })

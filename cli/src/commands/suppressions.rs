@@ -256,6 +256,9 @@ fn print_saved(suppression: &Suppression) {
         suppression.id,
         times::display_stable(suppression.ends_at)
     ));
+    if suppression.starts_at > clock::now() {
+        print::stderr_line(&format!("It starts on {}.", times::display(suppression.starts_at)));
+    }
     for name in &suppression.unknown_monitors {
         print::line(&format!("Warning: no monitor is named {name}"));
     }

@@ -46,6 +46,11 @@ pub(crate) fn detect_format(input: &str) -> Option<&'static str> {
     }
 }
 
+/// Returns `true` if `content` is recognisably another tool's file.
+pub(crate) fn is_foreign_format(content: &[u8]) -> bool {
+    !matches!(detect_content(content), OWN_FORMAT | "urls")
+}
+
 fn detect_file(path: &Path) -> Option<&'static str> {
     // Sampling a pipe would consume its data.
     let file = File::open(Some(path).filter(|path| path.is_file())?).ok()?;

@@ -36,7 +36,7 @@ use serde::de::DeserializeOwned;
 use state::ImportState;
 
 pub use command::Command;
-pub(crate) use detect::{OWN_FORMAT, detect_format};
+pub(crate) use detect::{OWN_FORMAT, detect_format, is_foreign_format};
 
 pub(crate) async fn run(command: Command) -> Result<()> {
     let (imported, destination) = match command {

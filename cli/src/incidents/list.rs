@@ -29,12 +29,8 @@ pub struct Options {
     /// Only list incidents that match this text.
     #[arg(short = 'S', long, alias = "query", value_name = "TEXT")]
     search: Option<String>,
-    /// Start of the date range, such as 2027-01-31 or 7d.
-    #[arg(long, alias = "from", value_name = "TIME", value_parser = times::expand_past)]
-    since: Option<String>,
-    /// End of the date range. A date includes that whole day.
-    #[arg(long, alias = "to", value_name = "TIME", value_parser = times::expand_range_end)]
-    until: Option<String>,
+    #[command(flatten)]
+    period: times::PeriodArgs,
     /// Filter by severity: critical, warning or info.
     #[arg(long)]
     severity: Option<String>,
@@ -126,8 +122,8 @@ pub(super) async fn run(options: Options) -> Result<()> {
         ("team", options.team),
         ("severity", options.severity),
         ("text", options.search),
-        ("since", options.since),
-        ("until", options.until),
+        ("since", options.period.since),
+        ("until", options.period.until),
     ];
     let path = with_query("incidents", filters);
     let (page, is_collapsed) = causes::fetch(&client, &path, options.limit, collapse).await?;

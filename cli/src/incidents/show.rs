@@ -26,7 +26,7 @@ pub(super) fn print_incident(incident: &Incident) {
         ("resolution", display_or_empty(&incident.end.as_ref().map(describe_resolution))),
         ("resolved", display_or_empty(&incident.resolved_at.map(times::display))),
         ("flapping", display_or_empty(&incident.flapping.as_ref().map(describe_flapping))),
-        ("acknowledged", display_or_empty(&incident.acknowledged_at.map(times::display))),
+        ("acknowledged", describe_acknowledgement(incident).unwrap_or_default()),
         ("group", display_or_empty(&incident.group.as_ref().map(|group| &group.summary))),
     ] {
         if !value.is_empty() {
@@ -38,6 +38,13 @@ pub(super) fn print_incident(incident: &Incident) {
         print::line(&format!("  {region:<13}{state} {}", display_or_empty(reason)));
     }
     incident.paths.iter().for_each(crate::paths::print_path);
+}
+
+fn describe_acknowledgement(incident: &Incident) -> Option<String> {
+    let time = times::display(incident.acknowledged_at?);
+    let responder = incident.acknowledged_by.as_ref();
+    let responder = responder.and_then(|person| person.name.as_ref().or(person.email.as_ref()));
+    Some(responder.map_or_else(|| time.clone(), |name| format!("{time} by {name}")))
 }
 
 /// Describes how an incident was resolved, for example `no longer monitored (disabled)`.

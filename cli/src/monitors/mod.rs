@@ -53,7 +53,7 @@ pub(crate) enum Command {
     Revert(revisions::RevertOptions),
     /// List the certificates and domains that expire soon.
     Expiring(reviews::ExpiringOptions),
-    /// List the monitors that alerted most often.
+    /// List the monitors that alerted most often, by default in the last seven days.
     Top(reviews::TopOptions),
     /// Copy a monitor. Secrets are copied too, as long as they are sent to the same host.
     Clone(clone::Options),

@@ -6,7 +6,7 @@ use crate::commands::limit::{LimitArgs, note_if_truncated};
 use crate::print::{self, row};
 use crate::resource::parse::normalise_selector;
 use crate::session::{Output, client, with_query};
-use crate::times;
+use crate::times::PeriodArgs;
 use anyhow::Result;
 use hyperverge_api_types::{AlertCount, Expiration, Timestamp};
 use hyperverge_control_core::time::TimeDelta;
@@ -99,12 +99,8 @@ pub(super) fn days_until(at: Timestamp) -> i64 {
 /// Arguments for `hyperverge monitors top`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TopOptions {
-    /// Start of the period, such as 2027-01-31 or 30d. Defaults to seven days before its end.
-    #[arg(long, aliases = ["from", "last"], value_name = "TIME", value_parser = times::expand_past)]
-    since: Option<String>,
-    /// End of the period. A date includes that whole day. Defaults to now.
-    #[arg(long, alias = "to", value_name = "TIME", value_parser = times::expand_range_end)]
-    until: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
     #[command(flatten)]
     filter: Filter,
     #[command(flatten)]
@@ -114,15 +110,15 @@ pub(crate) struct TopOptions {
 }
 
 pub(super) async fn list_top(options: TopOptions) -> Result<()> {
-    let TopOptions { since, until, filter, limit, output } = options;
-    let parameters = [("since", since), ("until", until)];
+    let TopOptions { period, filter, limit, output } = options;
+    let parameters = [("since", period.since), ("until", period.until)];
     let path = with_query("alert-counts", parameters.into_iter().chain(filter.into_parameters()));
     let page = limit.fetch(&client()?, &path).await?;
 
     output.print(&json!(page), |page: &Page<AlertCount>| {
         let rows: Vec<_> = page.items.iter().map(count_row).collect();
         print::table(&["MONITOR", "ALERTS", "INCIDENTS", "DURATION", "LATEST"], &rows);
-        if let Some(AlertCount { monitor, .. }) = page.items.first() {
+        if let Some(AlertCount { monitor, alerts: 2.., .. }) = page.items.first() {
             print::stderr_line(&format!(
                 "To try quieter settings, run `hyperverge backtest {monitor} --from 7d --notify-after 5m`."
             ));

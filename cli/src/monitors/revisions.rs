@@ -9,6 +9,7 @@ use crate::resource::{confirm_bulk, describe_replacement, mark_removed, validate
 use crate::session::{Output, client, decode_and_warn, not_found};
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_api_types::MonitorRevision;
+use hyperverge_control_core::secrets::MUST_BE_REENTERED;
 use hyperverge_protocol::problem::FieldProblem;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -130,7 +131,7 @@ pub(super) async fn revert(options: RevertOptions) -> Result<()> {
 }
 
 fn needs_secret(error: &FieldProblem) -> bool {
-    error.rule.contains("re-entered")
+    error.rule.starts_with(MUST_BE_REENTERED)
 }
 
 fn without_unchanged(mut patch: Value, current: &Value) -> Value {

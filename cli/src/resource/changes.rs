@@ -5,18 +5,25 @@ use crate::print::{self, format_value};
 use crate::session::Output;
 use serde_json::Value;
 
+/// Follows the name of a field whose values can't be shown.
+const UPDATED: &str = " updated";
+
 pub(super) fn print_dry_run(name: &str, current: &Value, patch: &Value, output: Output) {
     if !output.print_if_structured(&fields::redact(patch.clone())) {
         print::line(&format!("{} (dry run)", describe_patch(name, current, patch)));
     }
 }
 
-/// Reports how the patched fields were saved. Prints nothing if no change is visible, because
-/// responses hide secrets.
+/// Reports how the patched fields were saved.
 pub(super) fn print_saved(name: &str, before: &Value, patch: &Value, saved: &Value) {
     let patched = patch.as_object().into_iter().flatten().filter(|(key, _)| *key != "revision");
     let after = patched.map(|(key, _)| (key.clone(), mark_removed(&before[key], &saved[key])));
-    let changes = describe_fields("", before, &after.collect());
+    let mut changes = describe_fields("", before, &after.collect());
+    if changes.is_empty() && saved["revision"] != before["revision"] {
+        // Responses hide secrets, so only the patch shows that one changed.
+        changes = describe_fields("", before, patch);
+        changes.retain(|change| change.ends_with(UPDATED));
+    }
     if !changes.is_empty() {
         print::stderr_line(&format!("{name}: {}", changes.join(", ")));
     }
@@ -56,7 +63,7 @@ fn describe_fields(prefix: &str, current: &Value, patch: &Value) -> Vec<String> 
         }
 
         if fields::is_sensitive(&field) || field == "logo" {
-            changes.push(format!("{field} updated"));
+            changes.push(format!("{field}{UPDATED}"));
         } else if field == "parts" && (old[0].is_object() || new[0].is_object()) {
             changes.extend(describe_components(old, new));
         } else if !old.is_string() && new.as_object().is_some_and(|nested| !nested.is_empty()) {

@@ -27,6 +27,19 @@ pub(super) struct ListEdit {
 }
 
 impl ListEdit {
+    /// Returns the items that can't be removed from `resource`, because its list lacks them.
+    pub(super) fn missing_items(&self, resource: &Value) -> Vec<&str> {
+        let stored = self.read_list(resource).unwrap_or_default();
+        let is_missing =
+            |item: &&String| !contains(&stored, item) && !contains(&self.implied, item);
+        self.removed.iter().filter(is_missing).map(String::as_str).collect()
+    }
+
+    fn read_list(&self, resource: &Value) -> Result<Vec<String>> {
+        let list = self.field.split('.').fold(resource, |value, key| &value[key]);
+        Ok(serde_json::from_value::<Option<_>>(list.clone())?.unwrap_or_default())
+    }
+
     fn apply(&self, name: &str, stored: Vec<String>) -> Result<Vec<String>> {
         let field = &self.field;
         let mut before = stored.clone();
@@ -84,9 +97,7 @@ pub(super) fn resolve(
         if edit.exceptions.iter().any(|selector| selector.iter().all(has_label)) {
             edit.implied.clear();
         }
-        let list = edit.field.split('.').fold(&assigned, |value, key| &value[key]);
-        let stored: Option<Vec<String>> = serde_json::from_value(list.clone())?;
-        let items = edit.apply(name, stored.unwrap_or_default())?;
+        let items = edit.apply(name, edit.read_list(&assigned)?)?;
         resolved.push(Assignment::new(&edit.field, json!(items)));
     }
     Ok(resolved)

@@ -159,7 +159,11 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
             edit_interactively(&client, &path, &current).await?
         } else {
             let (query, mut patch) = build_patch(&R::DEFINITION, &current, &resolve(&current)?);
-            if !list_edits.is_empty() {
+            for edit in &list_edits {
+                for item in edit.missing_items(&current) {
+                    let field = &edit.field;
+                    print::stderr_line(&format!("warning: {name} has no {item} in `{field}`"));
+                }
                 // The patch repeats the lists' other items, which must not undo a concurrent edit.
                 fields::set_default(&mut patch, "revision", current["revision"].clone());
             }

@@ -1,4 +1,4 @@
-//! Improves the tips for unknown flags. By itself, clap suggests unrelated flags, such as
+//! Improves the tips for unknown flags and commands. By itself, clap suggests unrelated flags, such as
 //! `--ca-file` for `--tail`.
 
 use clap::Command;
@@ -7,9 +7,26 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 /// Maximum number of adjacent letters that can differ in a typo. Two allows for swapped letters.
 const MAX_TYPO_LETTERS: usize = 2;
 
+const TEAMS_TIP: &str = "a team is the value of the `team` label; see `users edit --help` to \
+    assign one, and `monitors list --team` to list its monitors";
+
+/// Words that users expect to be commands, and what to do instead.
+const COMMAND_TIPS: [(&str, &str); 3] = [
+    ("-", "to read standard input, name its format, as in `import urls -`"),
+    ("team", TEAMS_TIP),
+    ("teams", TEAMS_TIP),
+];
+
 /// Keeps clap's suggestion if the flag is a typo, and otherwise lists the command's flags.
 pub(super) fn improve(error: &mut clap::Error, mut command: Command) {
     let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    let unknown_command = context(ContextKind::InvalidSubcommand);
+    if let Some((_, tip)) = COMMAND_TIPS.iter().find(|(word, _)| *word == unknown_command) {
+        error.remove(ContextKind::SuggestedSubcommand);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        return;
+    }
+
     let [typed, suggested] = [ContextKind::InvalidArg, ContextKind::SuggestedArg].map(context);
     let name = typed.trim_start_matches('-');
     let is_flag = name != typed && name.starts_with(char::is_alphabetic) && !name.contains(' ');

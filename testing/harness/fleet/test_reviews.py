@@ -124,6 +124,37 @@ class Reviews(ShellCase):
         self.control_plane.configure({"database.url": url})
         self.check_cli()
 
+    def test_renewed_certificate_is_not_listed_for_an_offline_region(self):
+        self.start_installation()
+        offline = self.installation.connect_agent(
+            "us-east", {"tls.ca_file": str(self.ca.certificate_path)}
+        )
+        edge_server = EdgeServer(self.enterContext(ExitStack()), TLS_HOST, dns_port=0)
+        edge_server.clients[self.host] = ClientProfile("192.0.2.7", self.ca.issue("soon", 20))
+        target = f"{TLS_HOST}:{edge_server.port}"
+        self.create_monitor("cart", kind="tls", target=target, tls={"server_name": f"a.{DOMAIN}"})
+        wait_for(
+            "results from both regions",
+            lambda: len({item["region"] for item in self.api.items("monitors/cart/results")}) == 2,
+        )
+        wait_for("the expiry date", lambda: self.api.items("expirations"))
+
+        offline.stop(kill=False)
+        edge_server.clients[self.host] = ClientProfile("192.0.2.7", self.ca.issue("renewed", 80))
+        wait_for("the renewal", lambda: not self.api.items("expirations"))
+        self.assertEqual(len(self.api.items("expirations", within="90d")), 1)
+
+    def test_secret_edit_and_foreign_file_are_explained(self):
+        self.start_with_cli()
+        self.create_monitor("shop", http={"auth": {"bearer": "first-secret"}})
+        edit = self.shell("hyperverge monitors edit shop --set http.auth.bearer=second-secret")
+        self.assertIn("shop: http.auth updated", edit.stderr)
+
+        (self.directory / "kuma.json").write_text('{"version": "1.23", "monitorList": []}')
+        apply = self.shell("! hyperverge apply -f kuma.json --yes")
+        self.assertIn("hyperverge import kuma.json", apply.stderr)
+        self.assertIn("name its format", self.shell("hyperverge import -", 2).stderr)
+
     def test_revert_keeps_the_current_secret_and_never_shows_one(self):
         self.start_with_cli()
         self.create_monitor("shop", http={"headers": {"Authorization": "Bearer first-secret"}})

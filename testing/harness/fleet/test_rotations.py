@@ -147,6 +147,49 @@ class Rotations(ShellCase):
         wait_for("the alert and its escalation", lambda: self.events("ben") and self.events("cy"))
         self.assertEqual(self.on_call(), "ben")
 
+    def test_escalation_waits_for_a_channel_that_an_edit_puts_on_call(self):
+        self.start_with_users(regions=("eu",))
+        starts = format_timestamp(time.time() - 3600)
+        self.set_rotation(starts=starts, escalate_after="1h")
+        self.failing.add("shop")
+        self.create_monitor("shop", interval="2s", timeout="2s")
+        wait_for("the first alert", self.email_tags)
+        [incident] = self.api.items("incidents", subject="monitor")
+        alerted_at = time.time()
+        wait_for("a later second", lambda: time.time() > alerted_at + 1)
+
+        edited_at = time.time()
+        self.shell("hyperverge channels disable ann")
+        wait_for("the next channel's alert", lambda: self.events("ben"))
+        step = self.api.call("GET", f"incidents/{incident['id']}/follow-ups")["escalation"]
+        self.assertEqual(step["channels"], ["cy"])
+        self.assertGreaterEqual(datetime.fromisoformat(step["at"]).timestamp(), edited_at + 3600)
+
+    def test_cli_edits_part_of_a_rotation(self):
+        self.start_with_users()
+        self.shell(
+            "hyperverge routes create urgent --channel hook --rotation ann,ben --every weekly"
+        )
+        self.shell("hyperverge routes edit urgent --add-to-rotation cy --remove-from-rotation ann")
+        mistake = self.shell("hyperverge routes edit urgent --remove-channel ben")
+        self.assertIn("has no ben in `channels`", mistake.stderr)
+
+        override = "hyperverge routes override urgent"
+        self.shell(f"{override} --channel ann --from 2090-01-12T18:00 --until 09:00")
+        self.shell(f"{override} --channel ann --from 2090-02-12T18:00 --until 12h")
+        self.shell(f"{override} --channel cy --from 2090-03-12T18:00 --until 1d")
+        self.shell(f"{override} --clear --channel ben", 1)
+        self.shell(f"{override} --clear --channel cy")
+        rotation = self.api.call("GET", "routes/urgent")["rotation"]
+        self.assertEqual((rotation["channels"], rotation["every"]), (["ben", "cy"], "7d"))
+        self.assertEqual(
+            [entry["until"][:16] for entry in rotation["overrides"]],
+            ["2090-01-13T09:00", "2090-02-13T06:00"],
+        )
+        self.shell(f"{override} --clear --from 2090-01-12T18:00")
+        [remaining] = self.api.call("GET", "routes/urgent")["rotation"]["overrides"]
+        self.assertEqual(remaining, rotation["overrides"][1])
+
     def test_edits_keep_overrides_and_report_handovers(self):
         self.start_with_users()
         starts = format_timestamp(time.time() - 3600)

@@ -32,6 +32,9 @@ use span::{PathHash, Span, redact_spans, replace_spans};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+/// The start of each error about a secret that an edit can't keep, by which callers add their own advice.
+pub const MUST_BE_REENTERED: &str = "must be re-entered";
+
 /// Returns a copy of `spec` with each secret replaced by the redaction marker.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
     let placeholders = KnownPlaceholders::new(&spec.flow.steps);
@@ -92,8 +95,10 @@ pub fn restore(
     if !unresolved_fields.is_empty() {
         return reject(
             unresolved_fields,
-            "must be re-entered in full, because the text around `__redacted__` changed or there \
-             is no saved value",
+            &format!(
+                "{MUST_BE_REENTERED} in full, because the text around `__redacted__` changed or \
+                 there is no saved value"
+            ),
         );
     }
 
@@ -102,7 +107,7 @@ pub fn restore(
         && redact(stored_spec) != *stored_spec
     {
         let message = format!(
-            "must be re-entered, because changing {field} affects where or how the secret is sent"
+            "{MUST_BE_REENTERED}, because changing {field} affects where or how the secret is sent"
         );
         return reject(marker_fields, &message);
     }
@@ -114,7 +119,7 @@ pub fn restore(
     {
         return reject(
             marker_fields,
-            "must be re-entered in full, because the text around `__redacted__` changed",
+            &format!("{MUST_BE_REENTERED} in full, because the text around `__redacted__` changed"),
         );
     }
     Ok(restored_spec)

@@ -186,9 +186,10 @@ async fn save<R: Writable>(
 fn ensure_may_overwrite(owner: Option<&Owner>, options: &ApplyOptions) -> Result<(), Problem> {
     let message = match owner.map(|owner| ownership_conflict(owner, options)) {
         Some(Some((noun, name, _))) if !options.take_over.unwrap_or(!options.strict) => {
+            let flag = if noun == "source" { " with --source" } else { "" };
             format!(
-                "belongs to a resource managed by the {noun} {name}; choose another name, or \
-                 use --take-over to manage it from here"
+                "belongs to a resource managed by the {noun} {name}; choose another name, \
+                 apply it as part of that {noun}{flag}, or use --take-over to manage it from here"
             )
         }
         None if !options.adopt.unwrap_or(!options.strict) => {

@@ -184,12 +184,13 @@ impl TableResource for types::Route {
     ) -> Result<Vec<FieldProblem>, Problem> {
         let mut reference_errors = Vec::new();
         for (field, names) in row.route.channel_lists(ctx.now) {
-            let errors = lock_referenced_channels(ctx.tx, ctx.organisation, &field, names).await?;
+            let mut errors =
+                lock_referenced_channels(ctx.tx, ctx.organisation, &field, names).await?;
             // An override has a single channel, so its field has no index.
-            let rename = |error: FieldProblem| {
-                FieldProblem::new(error.field.replace(".channel[0]", ".channel"), error.rule)
-            };
-            reference_errors.extend(errors.into_iter().map(rename));
+            if field.starts_with("rotation.overrides") {
+                errors.iter_mut().for_each(|error| error.field.clone_from(&field));
+            }
+            reference_errors.append(&mut errors);
         }
         Ok(merge_problems(row.route.validate(), reference_errors))
     }

@@ -29,7 +29,8 @@ pub struct Rotation {
     /// Names of the channels, in the order of their shifts. Disabled channels are skipped.
     #[serde(deserialize_with = "slugs")]
     pub channels: Vec<String>,
-    /// The length of a shift, in whole calendar days.
+    /// The length of a shift, in whole calendar days. Defaults to a week.
+    #[serde(default = "default_shift_length")]
     #[cfg_attr(feature = "openapi", schema(example = "7d"))]
     pub every: Span,
     /// When the first channel's first shift starts. Every handover is at this local time of day.
@@ -44,6 +45,10 @@ pub struct Rotation {
     /// the stored overrides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overrides: Option<Vec<Override>>,
+}
+
+fn default_shift_length() -> Span {
+    Span::from_secs(7 * 86_400)
 }
 
 /// A period in which a channel replaces whichever channel is scheduled.
@@ -66,7 +71,7 @@ impl Rotation {
     }
 
     /// Parses a time, which is in the rotation's time zone unless it has an offset.
-    fn parse_time(&self, text: &str) -> Option<Timestamp> {
+    pub fn parse_time(&self, text: &str) -> Option<Timestamp> {
         let zone = find_time_zone(&self.time_zone)?;
         let instant = text.trim().parse::<jiff::Timestamp>().ok();
         let instant = instant.or_else(|| zone.to_timestamp(parse_local(text, &zone)?).ok())?;

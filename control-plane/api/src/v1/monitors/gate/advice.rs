@@ -1,6 +1,7 @@
 //! Adds hints to validation errors from deployment tests, where the user can't simply resubmit the
 //! monitor.
 
+use hyperverge_control_core::secrets::MUST_BE_REENTERED;
 use hyperverge_protocol::problem::FieldProblem;
 
 const INLINE_SECRET_HINT: &str =
@@ -8,7 +9,7 @@ const INLINE_SECRET_HINT: &str =
 
 /// Pairs of an error message substring and the hint to append when it matches.
 const HINTS: [(&str, &str); 5] = [
-    ("must be re-entered", INLINE_SECRET_HINT),
+    (MUST_BE_REENTERED, INLINE_SECRET_HINT),
     ("must be the actual secret", INLINE_SECRET_HINT),
     (
         "a secret that does not exist",
