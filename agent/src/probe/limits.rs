@@ -81,10 +81,10 @@ pub const MAX_CHAIN_CERTIFICATES: usize = 16;
 pub const MAX_DISPLAYED_NAMES: usize = 3;
 /// Number of cached TLS configurations at which entries for removed monitors are evicted.
 pub const TLS_CACHE_SWEEP_THRESHOLD: usize = 64;
-/// Maximum number of parsed certificate chains to cache.
-pub const MAX_CACHED_CHAINS: usize = 256;
-/// Maximum size of a certificate chain that can be cached.
-pub const MAX_CACHED_CHAIN_BYTES: usize = 16 * 1024;
+/// Maximum number of parsed certificate chains to cache, at about 250 bytes each.
+pub const MAX_CACHED_CHAINS: usize = 12_288;
+/// Maximum number of valid certificate signatures to remember, at about 50 bytes each.
+pub const MAX_CACHED_SIGNATURES: usize = 2 * MAX_CACHED_CHAINS;
 /// Maximum number of independent concurrent lookups of one name. Further lookups share the last
 /// resolver and may be deduplicated. Must not exceed the number of bits in a `u64`.
 pub const MAX_RESOLVER_POOL_SIZE: usize = 64;

@@ -13,6 +13,7 @@ use crate::clock;
 use hickory_resolver::net::runtime::{
     DnsUdpSocket, RuntimeProvider, TokioRuntimeProvider, TokioTime,
 };
+use socket2::SockRef;
 use std::cell::Cell;
 use std::fmt;
 use std::future::Future;
@@ -185,7 +186,13 @@ impl DnsUdpSocket for TimingSocket {
         destination: SocketAddr,
     ) -> Poll<io::Result<usize>> {
         let now = clock::monotonic();
-        let send_result = ready!(self.socket.poll_send_to(cx, message, destination));
+        // A new socket has room for the query, so don't wait for the runtime to find that out.
+        let send_result = match SockRef::from(&self.socket).send_to(message, &destination.into()) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                ready!(self.socket.poll_send_to(cx, message, destination))
+            }
+            result => result,
+        };
         update_timing(|timing| timing.record_query(message, now));
         Poll::Ready(send_result)
     }

@@ -5,7 +5,7 @@
 //! and a private key is freed when its monitor is removed.
 
 use super::algorithms;
-use super::cache::ChainCache;
+use super::cache::{self, CacheKey};
 use super::groups;
 use super::handshake::Handshake;
 use super::options::{self, TlsOptionsError};
@@ -18,7 +18,6 @@ use rustls::CipherSuite;
 use rustls::client::ClientConfig;
 use rustls::crypto::CryptoProvider;
 use rustls_pki_types::ServerName;
-use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -29,7 +28,6 @@ pub struct TlsClients {
     time: Arc<ControlTime>,
     default_trust: Arc<TrustStore>,
     insecure_trust: Arc<TrustStore>,
-    chain_cache: Arc<ChainCache>,
     caches: Mutex<Caches>,
 }
 
@@ -75,7 +73,6 @@ impl TlsClients {
             time: Arc::new(time.clone()),
             default_trust: Arc::new(default_trust),
             insecure_trust: Arc::new(insecure_trust),
-            chain_cache: Arc::default(),
             caches: Mutex::default(),
         }
     }
@@ -110,11 +107,7 @@ impl TlsClients {
             None => Arc::clone(&self.default_trust),
             Some(pem) => self.custom_trust(&mut caches.custom_cas, pem)?,
         };
-        let policy = Arc::new(VerificationPolicy::new(
-            trust,
-            options::parse_pins(&options.pins)?,
-            &self.chain_cache,
-        ));
+        let policy = Arc::new(VerificationPolicy::new(trust, options::parse_pins(&options.pins)?));
         let config =
             options::build_config(&self.provider, &self.time, options, &policy, protocols)?;
         let shared_config = Arc::new(SharedConfig { config, policy });
@@ -163,12 +156,10 @@ impl fmt::Debug for TlsClients {
     }
 }
 
-type CacheKey = [u8; 32];
-
 fn cache_key(parts: &impl serde::Serialize) -> CacheKey {
     // Serialising strings and lists of strings can't fail.
     let bytes = serde_json::to_vec(parts).unwrap_or_default();
-    Sha256::digest(bytes).into()
+    cache::digest([&*bytes])
 }
 
 /// A cache of weak references. Dead entries are removed whenever the map doubles in size, so it

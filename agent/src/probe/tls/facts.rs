@@ -1,96 +1,100 @@
 //! Extracts the certificate and handshake details that are reported in an observation.
 
+use super::cache::{self, DigestCache};
 use super::certificate;
 use super::rejection::Chain;
 use crate::probe::limits;
 use hyperverge_protocol::outcome::{Observation, TlsFacts};
+use ring::digest::{SHA256, digest};
 use rustls::{ClientConnection, ProtocolVersion};
 use rustls_pki_types::CertificateDer;
-use sha2::{Digest, Sha256};
+use std::iter;
 use x509_parser::certificate::X509Certificate;
 
-/// Details of the certificate chain presented by a server.
-#[derive(Debug, Clone)]
-pub(super) struct ChainInfo {
-    /// Certificate details for the unverified chain, which is built by following issuer names from
-    /// the leaf.
-    facts: TlsFacts,
-    /// The expiry of each non-leaf certificate in the order sent, or `None` if it couldn't be
-    /// parsed.
-    intermediates: Box<[Option<Expiry>]>,
+/// Returns the details of the leaf and the intermediates on the verified `path` to a trusted CA, or
+/// `None` if the leaf is malformed. Other certificates, such as an outdated copy of the root, are
+/// ignored.
+///
+/// If `path` is `None`, nothing was verified, so all certificates reachable from the leaf are
+/// included.
+pub(super) fn chain_facts(
+    leaf: &CertificateDer<'_>,
+    intermediates: &[CertificateDer<'_>],
+    path: Option<&[usize]>,
+) -> Option<TlsFacts> {
+    // Servers send the same certificates in every handshake, so they are only parsed once.
+    static CHAINS: DigestCache<ChainInfo> = DigestCache::new(limits::MAX_CACHED_CHAINS);
+
+    let fingerprint = digest(&SHA256, leaf);
+    let inputs = iter::once(fingerprint.as_ref()).chain(intermediates.iter().map(AsRef::as_ref));
+    let info =
+        CHAINS.get_or_compute(cache::digest(inputs), || ChainInfo::parse(leaf, intermediates))?;
+
+    let is_on_path = |expiry: &&EarlyExpiry| match path {
+        Some(path) => expiry.index.is_some_and(|index| path.contains(&index)),
+        None => expiry.index.is_none(),
+    };
+    let expiries = info.early_expiries.iter().filter(is_on_path);
+    let first_expiry = expiries.min_by_key(|expiry| expiry.expires_secs);
+    Some(TlsFacts {
+        version: String::new(),
+        cipher: String::new(),
+        fingerprint: hex::encode(fingerprint),
+        leaf_expires_s: info.leaf_expires_secs,
+        lifetime_s: info.lifetime_secs,
+        chain_expires_s: first_expiry.map_or(info.leaf_expires_secs, |expiry| expiry.expires_secs),
+        chain_subject: first_expiry.map(|expiry| expiry.subject.clone()).unwrap_or_default(),
+        subject: info.subject.into(),
+        issuer: info.issuer.into(),
+    })
 }
 
+/// Details of the certificate chain presented by a server. One is cached for each host.
 #[derive(Debug, Clone)]
-struct Expiry {
+struct ChainInfo {
+    leaf_expires_secs: i64,
+    lifetime_secs: i64,
+    subject: Box<str>,
+    issuer: Box<str>,
+    /// Usually empty.
+    early_expiries: Box<[EarlyExpiry]>,
+}
+
+/// A CA certificate that expires before the leaf.
+#[derive(Debug, Clone)]
+struct EarlyExpiry {
+    /// Its position among the intermediates. `None` stands for the first certificate to expire in
+    /// the unverified chain, which is built by following issuer names from the leaf.
+    index: Option<usize>,
     expires_secs: i64,
     subject: String,
 }
 
-impl Expiry {
-    fn from_certificate(certificate: &X509Certificate<'_>) -> Self {
-        let expires_secs = certificate::expiry_secs(certificate);
-        Self { expires_secs, subject: certificate::subject(certificate) }
-    }
-}
-
 impl ChainInfo {
-    /// Parses a certificate chain. Returns `None` if the leaf is malformed.
-    pub(super) fn parse(
-        leaf: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-    ) -> Option<Self> {
-        // `Chain::parse` skips certificates that aren't direct or indirect issuers of the leaf.
+    fn parse(leaf: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> Option<Self> {
         let chain = Chain::parse(leaf, intermediates);
         let parsed_leaf = chain.leaf()?;
-        let mut facts = TlsFacts {
-            version: String::new(),
-            cipher: String::new(),
-            fingerprint: hex::encode(Sha256::digest(leaf)),
-            leaf_expires_s: certificate::expiry_secs(parsed_leaf),
-            lifetime_s: certificate::lifetime_secs(parsed_leaf),
-            chain_expires_s: 0,
-            chain_subject: String::new(),
-            subject: certificate::subject(parsed_leaf),
-            issuer: certificate::format_name(parsed_leaf.issuer()),
+        let leaf_expires_secs = certificate::expiry_secs(parsed_leaf);
+        let early_expiry = |index, certificate: &X509Certificate<'_>| {
+            let expires_secs = certificate::expiry_secs(certificate);
+            (expires_secs < leaf_expires_secs).then(|| EarlyExpiry {
+                index,
+                expires_secs,
+                subject: certificate::subject(certificate),
+            })
         };
-        set_chain_expiry(
-            &mut facts,
-            chain.first_to_expire().map(Expiry::from_certificate).as_ref(),
-        );
 
-        let certificates = intermediates.iter().take(limits::MAX_CHAIN_CERTIFICATES);
-        let expiries =
-            certificates.map(|der| certificate::parse(der).as_ref().map(Expiry::from_certificate));
-        Some(Self { facts, intermediates: expiries.collect() })
-    }
-
-    /// Returns the details of the leaf and the intermediates on the verified `path` to a trusted
-    /// CA. Other certificates, such as an outdated copy of the root, are ignored.
-    ///
-    /// If `path` is `None`, nothing was verified, so all certificates reachable from the leaf are
-    /// included.
-    pub(super) fn facts(&self, path: Option<&[usize]>) -> TlsFacts {
-        let mut facts = self.facts.clone();
-        if let Some(path) = path {
-            let expiries = path.iter().filter_map(|index| self.intermediates.get(*index)?.as_ref());
-            set_chain_expiry(&mut facts, expiries.min_by_key(|expiry| expiry.expires_secs));
-        }
-        facts
-    }
-}
-
-/// Sets the chain's expiry to the earlier of the leaf's expiry and `issuer_expiry`, the first
-/// expiry among its issuers.
-fn set_chain_expiry(facts: &mut TlsFacts, issuer_expiry: Option<&Expiry>) {
-    match issuer_expiry.filter(|expiry| expiry.expires_secs < facts.leaf_expires_s) {
-        Some(expiry) => {
-            facts.chain_expires_s = expiry.expires_secs;
-            facts.chain_subject.clone_from(&expiry.subject);
-        }
-        None => {
-            facts.chain_expires_s = facts.leaf_expires_s;
-            facts.chain_subject.clear();
-        }
+        let unverified = chain.first_to_expire().and_then(|first| early_expiry(None, first));
+        let sent = intermediates.iter().take(limits::MAX_CHAIN_CERTIFICATES).enumerate();
+        let sent =
+            sent.filter_map(|(index, der)| early_expiry(Some(index), &certificate::parse(der)?));
+        Some(Self {
+            leaf_expires_secs,
+            lifetime_secs: certificate::lifetime_secs(parsed_leaf),
+            subject: certificate::subject(parsed_leaf).into(),
+            issuer: certificate::format_name(parsed_leaf.issuer()).into(),
+            early_expiries: sent.chain(unverified).collect(),
+        })
     }
 }
 
@@ -164,10 +168,7 @@ mod tests {
         let leaf = params.signed_by(&key, &valid_ca).expect("a certificate");
         let chain_expiry = |intermediates: &[&CertificateDer<'static>]| {
             let intermediates: Vec<_> = intermediates.iter().map(|der| (*der).clone()).collect();
-            ChainInfo::parse(leaf.der(), &intermediates)
-                .expect("certificates")
-                .facts(None)
-                .chain_expires_s
+            chain_facts(leaf.der(), &intermediates, None).expect("certificates").chain_expires_s
         };
 
         let valid_der = valid_ca.der();
@@ -181,6 +182,16 @@ mod tests {
         assert_eq!(chain_expiry(&[unrelated_der, valid_der]), start_of_2040);
         assert_eq!(chain_expiry(&[expired_der, valid_der, unrelated_der]), start_of_2040);
         assert_eq!(chain_expiry(&[expired_der]), start_of_2020);
+
+        // The same cached chain gives different results for each verified path.
+        let intermediates = [expired_der.clone(), valid_der.clone()];
+        for (path, expected) in
+            [(&[][..], start_of_2050), (&[1], start_of_2040), (&[1, 0], start_of_2020)]
+        {
+            let facts = chain_facts(leaf.der(), &intermediates, Some(path)).expect("certificates");
+            assert_eq!(facts.chain_expires_s, expected);
+        }
+        assert_eq!(chain_facts(&CertificateDer::from(&[0x30; 64][..]), &[], None), None);
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Verifies server certificates using webpki and the monitor's pins, and reports the result to the
 //! handshake's recorder.
 
-use super::cache::ChainCache;
 use super::certificate;
+use super::facts::chain_facts;
 use super::options::TlsOptionsError;
 use super::path::{self, CertPath, PathBuilder};
 use super::raw_key;
@@ -131,16 +131,11 @@ pub(super) struct VerificationPolicy {
     trust: Arc<TrustStore>,
     /// SHA-256 fingerprints of the accepted leaf certificates. Empty if pinning is disabled.
     pins: Vec<[u8; 32]>,
-    chain_cache: Arc<ChainCache>,
 }
 
 impl VerificationPolicy {
-    pub(super) fn new(
-        trust: Arc<TrustStore>,
-        pins: Vec<[u8; 32]>,
-        chain_cache: &Arc<ChainCache>,
-    ) -> Self {
-        Self { trust, pins, chain_cache: Arc::clone(chain_cache) }
+    pub(super) fn new(trust: Arc<TrustStore>, pins: Vec<[u8; 32]>) -> Self {
+        Self { trust, pins }
     }
 
     fn satisfies_pins(&self, leaf: &CertificateDer<'_>) -> bool {
@@ -199,7 +194,7 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         let result = self.policy.trust.verify(leaf, intermediates, name, now);
         let path = result.as_ref().ok().and_then(Option::as_deref);
-        self.recorder.record_certificate(self.policy.chain_cache.facts(leaf, intermediates, path));
+        self.recorder.record_certificate(chain_facts(leaf, intermediates, path));
 
         if let Err(error) = result {
             let is_private_ca = self.policy.trust.uses_private_ca(leaf, intermediates);

@@ -38,6 +38,7 @@ mod starttls;
 mod tcp;
 mod timing;
 mod tls;
+mod tls_cache;
 mod tls_chain;
 mod tls_options;
 mod tokens;
