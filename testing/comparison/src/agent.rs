@@ -2,7 +2,7 @@
 
 use crate::clock;
 use crate::control_plane::MockControlPlane;
-use crate::delay_server;
+use crate::delay_server::command_with_mock_dns;
 use crate::measure::{self, Window};
 use crate::monitors::{self, Workload};
 use crate::nginx::{Arrival, Nginx};
@@ -125,17 +125,6 @@ impl Agent {
         anyhow::ensure!(status.success(), "the agent cannot be enrolled");
         Ok(())
     }
-}
-
-/// Returns a command that runs `binary` with the delay server as its DNS resolver. A separate mount
-/// namespace keeps other processes unaffected.
-fn command_with_mock_dns(dir: &Path, binary: &Path) -> anyhow::Result<tokio::process::Command> {
-    let file = dir.join("resolv.conf");
-    std::fs::write(&file, format!("nameserver {}\n", delay_server::NAME_SERVER))?;
-    let mut command = pinned_command(PROBER_CORE, "unshare");
-    let script = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\"";
-    command.args(["--mount", "sh", "-c", script]).arg(file).arg(binary);
-    Ok(command)
 }
 
 impl AgentRun {

@@ -4,10 +4,12 @@
 //! TLS uses version 1.3 with an ECDSA certificate. Session tickets and caching are disabled to
 //! force full handshakes.
 
+use crate::delay_server::DOMAIN;
 use crate::process::{ChildProcess, TARGET_CORE, pinned_command};
 use anyhow::Context;
 use rcgen::{
-    BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, PKCS_ECDSA_P256_SHA256, SanType,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair,
+    PKCS_ECDSA_P256_SHA256, PKCS_ECDSA_P384_SHA384, SanType, SignatureAlgorithm,
 };
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -21,6 +23,19 @@ pub(crate) const HTTP_PORT: u16 = 8_081;
 /// The HTTPS port, which is open on every `monitors::address`.
 pub(crate) const HTTPS_PORT: u16 = 8_443;
 const STATUS_ADDR: &str = "127.0.0.1:8089";
+
+/// A server like a public API's: it has a host name, an intermediate CA and a 2 KB JSON response
+/// over HTTP/2.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NamedServer {
+    pub(crate) port: u16,
+    ca_algorithm: &'static SignatureAlgorithm,
+}
+
+pub(crate) const P256_CAS: NamedServer =
+    NamedServer { port: 8_445, ca_algorithm: &PKCS_ECDSA_P256_SHA256 };
+pub(crate) const P384_CAS: NamedServer =
+    NamedServer { port: 8_446, ca_algorithm: &PKCS_ECDSA_P384_SHA384 };
 
 /// A running nginx process.
 #[derive(Debug)]
@@ -129,23 +144,36 @@ impl Nginx {
     }
 }
 
-/// Writes a CA certificate, and a server certificate that is valid for all target addresses.
+/// Writes the root CAs, a certificate that is valid for all target addresses, and a chain for each
+/// [`NamedServer`].
 fn write_certificates(dir: &Path) -> anyhow::Result<()> {
-    let ca_key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
-    let mut ca = CertificateParams::default();
-    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let ca_certificate = ca.self_signed(&ca_key)?;
-
+    let ca_params = |name: String| {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(DnType::CommonName, name);
+        params
+    };
     let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+    std::fs::write(dir.join("key.pem"), key.serialize_pem())?;
+
+    let ca_key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+    let ca = CertifiedIssuer::self_signed(ca_params("Root".to_owned()), ca_key)?;
     let mut leaf = CertificateParams::new(vec!["localhost".to_owned()])?;
     let addresses = (1..=17).map(|octet| IpAddr::from(Ipv4Addr::new(127, 0, 0, octet)));
     leaf.subject_alt_names.extend(addresses.map(SanType::IpAddress));
-    let certificate = leaf.signed_by(&key, &Issuer::from_params(&ca, &ca_key))?;
+    std::fs::write(dir.join("cert.pem"), leaf.signed_by(&key, &ca)?.pem())?;
 
-    std::fs::write(dir.join("ca.pem"), ca_certificate.pem())?;
-    std::fs::write(dir.join("cert.pem"), certificate.pem())?;
-    std::fs::write(dir.join("key.pem"), key.serialize_pem())?;
-    Ok(())
+    let mut roots = ca.pem();
+    for NamedServer { port, ca_algorithm } in [P256_CAS, P384_CAS] {
+        let new_key = || KeyPair::generate_for(ca_algorithm);
+        let root = CertifiedIssuer::self_signed(ca_params(format!("Root {port}")), new_key()?)?;
+        let issuer =
+            CertifiedIssuer::signed_by(ca_params(format!("Issuer {port}")), new_key()?, &root)?;
+        let leaf = CertificateParams::new(vec![format!("*.{DOMAIN}")])?.signed_by(&key, &issuer)?;
+        std::fs::write(dir.join(format!("{port}.pem")), leaf.pem() + &issuer.pem())?;
+        roots += &root.pem();
+    }
+    Ok(std::fs::write(dir.join("ca.pem"), roots)?)
 }
 
 fn render_config(dir: &Path) -> String {
@@ -162,6 +190,15 @@ fn render_config(dir: &Path) -> String {
     let https = listen(HTTPS_PORT, " ssl");
     let locations =
         "location / { return 200 \"ok\\n\"; } location /fail { return 503 \"bad\\n\"; }";
+    let body = serde_json::json!({ "status": "ok", "items": Vec::from_iter(0..520) });
+    let named_servers = [P256_CAS, P384_CAS].map(|NamedServer { port, .. }| {
+        format!(
+            "server {{ {} ssl_certificate {dir}/{port}.pem; ssl_certificate_key {dir}/key.pem;
+            default_type application/json; return 200 '{body}'; }}",
+            listen(port, " ssl http2")
+        )
+    });
+    let named_servers = named_servers.concat();
     format!(
         "user root; daemon off; master_process off; pid {dir}/nginx.pid; error_log {dir}/error.log error;
 worker_rlimit_nofile 60000;
@@ -174,6 +211,7 @@ http {{
     ssl_protocols TLSv1.3; ssl_session_cache off; ssl_session_tickets off;
     server {{ {http} {locations} }}
     server {{ {https} {locations} }}
+    {named_servers}
     server {{ listen {STATUS_ADDR}; access_log off; location / {{ stub_status; }} }}
 }}
 "

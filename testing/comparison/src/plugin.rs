@@ -24,7 +24,7 @@ pub(crate) struct Arguments {
 pub(crate) fn command_line(mode: baseline::Mode) -> &'static str {
     match mode {
         baseline::Mode::Http => "check_http",
-        baseline::Mode::Https => "check_http -S",
+        baseline::Mode::Https | baseline::Mode::ByName => "check_http -S",
         baseline::Mode::Tcp => "check_tcp",
     }
 }
@@ -48,7 +48,7 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mut words = command_line(arguments.mode).split(' ');
     let binary = Path::new(PLUGIN_DIR).join(words.next().unwrap_or_default());
     let port = match arguments.mode {
-        baseline::Mode::Https => nginx::HTTPS_PORT,
+        baseline::Mode::Https | baseline::Mode::ByName => nginx::HTTPS_PORT,
         baseline::Mode::Http | baseline::Mode::Tcp => nginx::HTTP_PORT,
     };
     let extra_args: Vec<&str> = words.collect();

@@ -2,7 +2,9 @@
 //!
 //! On a single thread, it opens a socket, sends a request and reads the whole response. With TLS,
 //! it performs a full, verified handshake using ring. It does no scheduling, evaluation, phase
-//! timing or storage.
+//! timing or storage. [`by_name`] adds a DNS lookup and HTTP/2.
+
+mod by_name;
 
 use crate::measure::{self, Window};
 use crate::monitors;
@@ -27,6 +29,8 @@ use tokio_rustls::TlsConnector;
 pub(crate) enum Mode {
     Http,
     Https,
+    /// Check a [`nginx::NamedServer`].
+    ByName,
     /// Open a connection and close it immediately.
     Tcp,
 }
@@ -37,6 +41,7 @@ impl Mode {
         match self {
             Self::Http => "http",
             Self::Https => "https",
+            Self::ByName => "by-name",
             Self::Tcp => "tcp",
         }
     }
@@ -82,7 +87,8 @@ pub(crate) async fn measure(
 /// Runs checks until the process is terminated.
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let tls = match arguments.mode {
-        Mode::Https => Some(connector(&arguments.ca_file)?),
+        Mode::Https => Some(TlsConnector::from(Arc::new(tls_config(&arguments.ca_file)?))),
+        Mode::ByName => Some(by_name::connector(tls_config(&arguments.ca_file)?)),
         Mode::Http | Mode::Tcp => None,
     };
     let mode = arguments.mode;
@@ -125,6 +131,9 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
 }
 
 async fn check(mode: Mode, tls: Option<&TlsConnector>, iteration: u32) -> anyhow::Result<()> {
+    if let (Mode::ByName, Some(tls)) = (mode, tls) {
+        return by_name::check(tls, iteration).await;
+    }
     let port = if tls.is_some() { nginx::HTTPS_PORT } else { nginx::HTTP_PORT };
     let address = SocketAddr::from((monitors::address(iteration), port));
     let mut stream = TcpStream::connect(address).await.context("the floor cannot connect")?;
@@ -153,7 +162,7 @@ async fn get<S: AsyncRead + AsyncWrite + Unpin>(stream: &mut S) -> anyhow::Resul
     Ok(())
 }
 
-fn connector(ca_file: &Path) -> anyhow::Result<TlsConnector> {
+fn tls_config(ca_file: &Path) -> anyhow::Result<ClientConfig> {
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_file_iter(ca_file)? {
         roots.add(certificate?)?;
@@ -168,5 +177,5 @@ fn connector(ca_file: &Path) -> anyhow::Result<TlsConnector> {
         .with_root_certificates(roots)
         .with_no_client_auth();
     config.resumption = Resumption::disabled();
-    Ok(TlsConnector::from(Arc::new(config)))
+    Ok(config)
 }

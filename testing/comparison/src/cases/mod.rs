@@ -27,7 +27,7 @@ pub(crate) struct Arguments {
     #[arg(
         long,
         value_delimiter = ',',
-        default_value = "http,https,tcp,icmp,truth,times,overload,hung,fleet"
+        default_value = "http,https,https-by-name,https-p384,tcp,icmp,truth,times,overload,hung,fleet"
     )]
     cases: Vec<String>,
     /// Number of times to measure each prober.
@@ -101,6 +101,8 @@ impl Fixture {
         match name {
             "http" => requests::http(self).await,
             "https" => requests::https(self).await,
+            "https-by-name" => requests::https_by_name(self).await,
+            "https-p384" => requests::https_p384(self).await,
             "tcp" => requests::tcp(self).await,
             "icmp" => icmp::run(self).await,
             "times" => phase_timings::run(self).await,

@@ -8,9 +8,10 @@ use super::Fixture;
 use crate::agent::AgentRun;
 use crate::baseline::{self, Mode};
 use crate::blackbox::{self, Blackbox, ExporterRun, Probe};
+use crate::delay_server::{DOMAIN, DelayServer};
 use crate::measure::Window;
 use crate::monitors::{Workload, address};
-use crate::nginx;
+use crate::nginx::{self, NamedServer};
 use crate::plugin;
 use crate::table::{Table, format_decimal, format_spread, median};
 use crate::tally::{AgentResults, CheckRow, quantile};
@@ -30,10 +31,12 @@ struct Comparison {
     exporter_probe: Probe,
     /// Calculates the CPU time per check from the target's request or connection count.
     cost_per_check: fn(&Window) -> f64,
-    /// The protocol used by the monitoring plugin.
-    plugin_mode: Mode,
+    /// The protocol used by the monitoring plugin, if it has an equivalent.
+    plugin_mode: Option<Mode>,
     /// Maximum ratio of the agent's CPU time per check to the baseline's.
     max_cost_ratio: f64,
+    /// Minimum ratio of the exporter's CPU time per check to the agent's.
+    min_exporter_ratio: Option<f64>,
     /// Whether sustaining `rate` is also a goal.
     must_sustain_rate: bool,
 }
@@ -63,8 +66,9 @@ pub(super) async fn http(fixture: &Fixture) -> anyhow::Result<Table> {
             rate: 10_000,
             exporter_probe: blackbox::HTTP,
             cost_per_check: |window| window.cpu_us_per_request(),
-            plugin_mode: Mode::Http,
+            plugin_mode: Some(Mode::Http),
             max_cost_ratio: 2.0,
+            min_exporter_ratio: Some(6.0),
             must_sustain_rate: true,
         },
     )
@@ -81,11 +85,51 @@ pub(super) async fn https(fixture: &Fixture) -> anyhow::Result<Table> {
         rate: 2_400,
         exporter_probe: blackbox::HTTPS,
         cost_per_check: |window| window.cpu_us_per_request(),
-        plugin_mode: Mode::Https,
+        plugin_mode: Some(Mode::Https),
+        min_exporter_ratio: None,
         max_cost_ratio: 1.35,
         must_sustain_rate: false,
     })
     .await
+}
+
+const BY_NAME: Comparison = Comparison {
+    title: "https by name, with a DNS lookup, P-256 CAs and HTTP/2",
+    mode: Mode::ByName,
+    spec: |index| named_spec(index, nginx::P256_CAS),
+    rate: 300,
+    exporter_probe: blackbox::HTTPS_BY_NAME,
+    cost_per_check: Window::cpu_us_per_request,
+    plugin_mode: None,
+    max_cost_ratio: 1.5,
+    min_exporter_ratio: Some(3.5),
+    must_sustain_rate: true,
+};
+
+fn named_spec(index: u32, server: NamedServer) -> Value {
+    json!({ "target": format!("https://m{index}.{DOMAIN}:{}/m{index}", server.port) })
+}
+
+pub(super) async fn https_by_name(fixture: &Fixture) -> anyhow::Result<Table> {
+    compare_with_dns(fixture, &BY_NAME).await
+}
+
+pub(super) async fn https_p384(fixture: &Fixture) -> anyhow::Result<Table> {
+    let comparison = Comparison {
+        title: "https with P-384 CAs, otherwise as by name",
+        spec: |index| named_spec(index, nginx::P384_CAS),
+        exporter_probe: blackbox::HTTPS_P384,
+        min_exporter_ratio: Some(7.0),
+        ..BY_NAME
+    };
+    compare_with_dns(fixture, &comparison).await
+}
+
+async fn compare_with_dns(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<Table> {
+    let name_server = DelayServer::start(&fixture.dir, &fixture.nginx).await?;
+    let table = compare(fixture, comparison).await;
+    name_server.stop().await?;
+    table
 }
 
 pub(super) async fn tcp(fixture: &Fixture) -> anyhow::Result<Table> {
@@ -98,7 +142,8 @@ pub(super) async fn tcp(fixture: &Fixture) -> anyhow::Result<Table> {
         rate: 10_000,
         exporter_probe: blackbox::TCP,
         cost_per_check: |window| window.cpu_us_per_connection(),
-        plugin_mode: Mode::Tcp,
+        plugin_mode: Some(Mode::Tcp),
+        min_exporter_ratio: None,
         max_cost_ratio: 1.5,
         must_sustain_rate: false,
     })
@@ -112,7 +157,10 @@ async fn measure_rounds(
 ) -> anyhow::Result<Measurements> {
     let mut measurements = Measurements::default();
     for _ in 0..fixture.round_count {
-        let workload = Workload::new(comparison.rate, 1_000, comparison.spec);
+        let workload = Workload {
+            use_mock_dns: comparison.mode == Mode::ByName,
+            ..Workload::new(comparison.rate, 1_000, comparison.spec)
+        };
         measurements
             .agent
             .push(fixture.agent.run(workload, &fixture.nginx, WARM_UP, fixture.window_secs).await?);
@@ -130,9 +178,11 @@ async fn measure_rounds(
             .await?;
         blackbox.stop().await?;
         measurements.add_exporter_run(exporter_run);
-        measurements.plugin.push(
-            plugin::measure(&fixture.nginx, comparison.plugin_mode, fixture.window_secs).await?,
-        );
+        if let Some(mode) = comparison.plugin_mode {
+            measurements
+                .plugin
+                .push(plugin::measure(&fixture.nginx, mode, fixture.window_secs).await?);
+        }
     }
     Ok(measurements)
 }
@@ -169,18 +219,20 @@ async fn compare(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<T
     );
 
     let windows: Vec<Window> = measurements.agent.iter().map(|run| run.window).collect();
-    let plugin = format!("{}, a process each", plugin::command_line(comparison.plugin_mode));
+    let plugin = comparison
+        .plugin_mode
+        .map(|mode| format!("{}, a process each", plugin::command_line(mode)));
     let rows = [
         ("floor, same rate", &measurements.paced_baseline),
         ("floor, as fast as it goes", &measurements.unthrottled_baseline),
         ("hyperverge-agent, all of it", &windows),
         ("blackbox_exporter, 8 at once", &measurements.exporter),
-        (plugin.as_str(), &measurements.plugin),
     ];
+    let rows = rows.into_iter().chain(plugin.as_deref().map(|name| (name, &measurements.plugin)));
 
     // Measure the two baseline rows per request, because the baseline client sends HTTP requests
     // even when the other probers only connect.
-    for (index, (name, windows)) in rows.into_iter().enumerate() {
+    for (index, (name, windows)) in rows.enumerate() {
         let cost_per_check = if index < 2 {
             |window: &Window| window.cpu_us_per_request()
         } else {
@@ -232,15 +284,17 @@ fn add_goals(table: &mut Table, comparison: &Comparison, measurements: &Measurem
             median(&ratios) <= comparison.max_cost_ratio,
         );
     }
+    if let Some(min_ratio) = comparison.min_exporter_ratio {
+        let exporter_cost: Vec<f64> =
+            measurements.exporter.iter().map(comparison.cost_per_check).collect();
+        let ratio = median(&exporter_cost) / median(&cost);
+        let goal_name = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
+        let expected = format!("at least {min_ratio}");
+        table.add_goal(goal_name, &expected, format_decimal(ratio, 2), ratio >= min_ratio);
+    }
     if !comparison.must_sustain_rate {
         return;
     }
-
-    let exporter_cost: Vec<f64> =
-        measurements.exporter.iter().map(comparison.cost_per_check).collect();
-    let ratio = median(&exporter_cost) / median(&cost);
-    let goal_name = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
-    table.add_goal(goal_name, "at least 6", format_decimal(ratio, 2), ratio >= 6.0);
 
     let success_rate = |run: &AgentRun| {
         let successes = run.rows().iter().filter(|row| row.outcome == Outcome::Ok).count();

@@ -15,7 +15,7 @@ mod timestamps;
 
 use crate::monitors;
 use crate::nginx::Nginx;
-use crate::process::{ChildProcess, TARGET_CORE, pinned_command};
+use crate::process::{ChildProcess, PROBER_CORE, TARGET_CORE, pinned_command};
 use rustls::ServerConfig;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -80,6 +80,20 @@ pub(crate) struct ServerTimings {
     pub(crate) requests: BTreeMap<String, RequestTimings>,
     /// DNS query timings, keyed by the queried name.
     pub(crate) queries: BTreeMap<String, Vec<QueryTiming>>,
+}
+
+/// Returns a command that runs `binary` with the delay server as its DNS resolver. A separate mount
+/// namespace keeps other processes unaffected.
+pub(crate) fn command_with_mock_dns(
+    dir: &Path,
+    binary: &Path,
+) -> anyhow::Result<tokio::process::Command> {
+    let file = dir.join("resolv.conf");
+    std::fs::write(&file, format!("nameserver {NAME_SERVER}\n"))?;
+    let mut command = pinned_command(PROBER_CORE, "unshare");
+    let script = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\"";
+    command.args(["--mount", "sh", "-c", script]).arg(file).arg(binary);
+    Ok(command)
 }
 
 impl DelayServer {
