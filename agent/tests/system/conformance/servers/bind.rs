@@ -91,7 +91,10 @@ impl Bind {
         }
         std::fs::write(dir.path().join("reverse"), REVERSE_ZONE).expect("reverse");
         let args = ["-g", "-n", "1", "-c", "named.conf"];
-        let daemon = Daemon::start("named", &args, dir, &[plaintext_addr, tls_addr, https_addr]);
+        let mut daemon =
+            Daemon::start("named", &args, dir, &[plaintext_addr, tls_addr, https_addr]);
+        // BIND listens before it has loaded its zones, and responds with SERVFAIL until then.
+        daemon.wait_for_log(" running");
         Self { plaintext_addr, tls_addr, https_addr, daemon }
     }
 }

@@ -3,7 +3,6 @@
 use hyperverge_ports::ReservedPort;
 use std::fs::File;
 use std::net::{SocketAddr, TcpStream};
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -11,11 +10,12 @@ use tempfile::TempDir;
 
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const LOG_FILE: &str = "output.log";
 
 /// A server process and its directory. Dropping it kills the process and removes the directory.
 pub(crate) struct Daemon {
     child: Child,
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 impl Daemon {
@@ -27,8 +27,7 @@ impl Daemon {
         dir: TempDir,
         listen_addrs: &[SocketAddr],
     ) -> Self {
-        let log = dir.path().join("output.log");
-        let output = File::create(&log).expect("a log");
+        let output = File::create(dir.path().join(LOG_FILE)).expect("a log");
         let child = Command::new(program)
             .args(args)
             .current_dir(dir.path())
@@ -42,8 +41,11 @@ impl Daemon {
                 panic!("{program} cannot be started ({error}); run scripts/set-up servers")
             });
 
-        let mut daemon = Self { child, _dir: dir };
-        daemon.wait_until_listening(program, &log, listen_addrs);
+        let mut daemon = Self { child, dir };
+        for address in listen_addrs {
+            let description = format!("{program} listening on {address}");
+            daemon.wait_until(&description, |_| TcpStream::connect(address).is_ok());
+        }
         daemon
     }
 
@@ -54,21 +56,24 @@ impl Daemon {
         rustix::process::kill_process(pid, rustix::process::Signal::STOP).expect("stopped");
     }
 
-    #[expect(clippy::disallowed_methods, reason = "a process of somebody else's gives no sign")]
-    fn wait_until_listening(&mut self, program: &str, log: &Path, listen_addrs: &[SocketAddr]) {
+    /// Waits until the process has logged a line that ends with `text`.
+    pub(crate) fn wait_for_log(&mut self, text: &str) {
+        self.wait_until(text, |log| log.lines().any(|line| line.ends_with(text)));
+    }
+
+    /// Waits until `is_ready`, which receives the process's output, returns `true`.
+    #[expect(clippy::disallowed_methods, reason = "another program can only be polled")]
+    fn wait_until(&mut self, description: &str, is_ready: impl Fn(&str) -> bool) {
         let started_at = Instant::now();
-        for address in listen_addrs {
-            while TcpStream::connect(address).is_err() {
-                let exit_status = self.child.try_wait().expect("its state");
-                let read_log = || std::fs::read_to_string(log).unwrap_or_default();
-                assert!(exit_status.is_none(), "{program} ended: {exit_status:?}\n{}", read_log());
-                assert!(
-                    started_at.elapsed() < STARTUP_TIMEOUT,
-                    "{program} does not listen\n{}",
-                    read_log()
-                );
-                std::thread::sleep(POLL_INTERVAL);
+        loop {
+            let log = std::fs::read_to_string(self.dir.path().join(LOG_FILE)).unwrap_or_default();
+            if is_ready(&log) {
+                return;
             }
+            let exit_status = self.child.try_wait().expect("its state");
+            assert!(exit_status.is_none(), "exited before {description}: {exit_status:?}\n{log}");
+            assert!(started_at.elapsed() < STARTUP_TIMEOUT, "no sign of {description}\n{log}");
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 }
