@@ -141,7 +141,7 @@ impl Default for Config {
             },
             tls: Tls::default(),
             domains: Domains { registries: "https://data.iana.org/rdap/dns.json".to_owned() },
-            runtime: Runtime { workers: 1 },
+            runtime: Runtime { workers: 2 },
             log: Log { level: "info".to_owned(), format: LogFormat::Json },
             warnings: Vec::new(),
         }

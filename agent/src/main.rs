@@ -222,8 +222,8 @@ fn run(config: &Config) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Builds a runtime with at most one worker per available CPU. A single worker uses the main
-/// thread, which avoids handing each check to another.
+/// Builds a runtime with at most one worker per available CPU. On a single CPU, handing work
+/// between threads costs more than the checks themselves.
 fn build_runtime(config: &Config) -> anyhow::Result<Runtime> {
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
     let workers = cpus.min(config.runtime.workers as usize);

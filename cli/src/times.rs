@@ -22,6 +22,12 @@ pub(crate) struct PeriodArgs {
     pub(crate) until: Option<String>,
 }
 
+#[derive(Debug, Clone, Copy)]
+enum Direction {
+    Past,
+    Future,
+}
+
 /// Returns the time zone in `TZ`, falling back to the system's time zone and then to UTC.
 pub(crate) fn local_zone() -> TimeZone {
     let name = std::env::var("TZ").or_else(|_| iana_time_zone::get_timezone()).unwrap_or_default();
@@ -65,7 +71,7 @@ pub(crate) fn expand_past(text: &str) -> Result<String, Infallible> {
         Ok(span) if !text.contains(':') => {
             Timestamp(clock::now().0.saturating_sub_unsigned(span.as_millis()).max(0)).to_string()
         }
-        _ => expand_day(text, local_zone()),
+        _ => expand_day(text, local_zone(), Direction::Past),
     })
 }
 
@@ -76,9 +82,15 @@ pub(crate) fn expand_range_end(text: &str) -> Result<String, Infallible> {
         "today" => expand_past("tomorrow"),
         day => match Date::strptime("%Y-%m-%d", day).and_then(Date::tomorrow) {
             Ok(next_day) => Ok(next_day.to_string()),
-            Err(_) => expand_past(text),
+            Err(_) => end_of_weekday(day).map_or_else(|| expand_past(text), Ok),
         },
     }
+}
+
+fn end_of_weekday(name: &str) -> Option<String> {
+    let zone = local_zone();
+    let day = find_weekday(name, local_date(clock::now(), &zone)?, Direction::Past)?;
+    Some(zone.to_timestamp(day.tomorrow().ok()?.into()).ok()?.to_string())
 }
 
 /// Like [`expand_past`], but a duration means that long from now.
@@ -91,18 +103,21 @@ pub(crate) fn expand_future_in(text: &str, zone: TimeZone) -> String {
     let text = &normalise_value(text);
     match text.trim_start_matches("in ").parse() {
         Ok(span) if !text.contains(':') => add_span(clock::now(), span).to_string(),
-        _ => expand_day(text, zone),
+        _ => expand_day(text, zone, Direction::Future),
     }
 }
 
-/// Like [`expand_future_in`], for the end of a period. A duration counts from `start`, and a time of
-/// day means its next occurrence after `start`.
+/// Like [`expand_future_in`], for the end of a period. A duration counts from `start`, and a weekday or
+/// time of day means its next occurrence after `start`.
 pub(crate) fn expand_end_in(text: &str, start: Timestamp, zone: TimeZone) -> String {
     let text = &normalise_value(text);
-    if Time::strptime("%H:%M", text).is_ok() {
-        let on_day = |day| parse_day(&format!("{day} {text}"), start, zone.clone());
-        let next = ["today", "tomorrow"].into_iter().filter_map(on_day).find(|at| *at > start);
-        return next.map_or_else(|| text.clone(), |at| at.to_string());
+    let day = text.split(' ').next().unwrap_or_default();
+    let is_weekday = find_weekday(day, Date::ZERO, Direction::Future).is_some();
+    if is_weekday || parse_time_of_day(text).is_some() {
+        let next_day = parse_day("tomorrow", start, zone.clone(), Direction::Future);
+        let on_or_after = |day| parse_day(text, day, zone.clone(), Direction::Future);
+        let mut candidates = [Some(start), next_day].into_iter().flatten().filter_map(on_or_after);
+        return candidates.find(|at| *at > start).map_or_else(|| text.clone(), |at| at.to_string());
     }
     match text.parse() {
         Ok(span) if !text.contains(':') => add_span(start, span).to_string(),
@@ -110,23 +125,54 @@ pub(crate) fn expand_end_in(text: &str, start: Timestamp, zone: TimeZone) -> Str
     }
 }
 
-fn expand_day(text: &str, zone: TimeZone) -> String {
-    parse_day(text, clock::now(), zone).map_or_else(|| text.to_owned(), |at| at.to_string())
+fn expand_day(text: &str, zone: TimeZone, direction: Direction) -> String {
+    parse_day(text, clock::now(), zone, direction)
+        .map_or_else(|| text.to_owned(), |at| at.to_string())
 }
 
-/// Parses `now`, a time of day, or `yesterday`, `today` or `tomorrow` with an optional time of day.
-fn parse_day(text: &str, now: Timestamp, zone: TimeZone) -> Option<Timestamp> {
+/// Parses `now`, a time of day, or a day's name with an optional time of day. `direction` decides
+/// whether a weekday such as `friday` is the previous or the next one, unless it is today.
+fn parse_day(
+    text: &str,
+    now: Timestamp,
+    zone: TimeZone,
+    direction: Direction,
+) -> Option<Timestamp> {
     let text = text.trim().to_lowercase();
-    let today = zone.to_datetime(jiff::Timestamp::from_millisecond(now.0).ok()?).date();
-    let (date, time) = match text.split_once(' ').unwrap_or((&text, "00:00")) {
-        _ if text == "now" => return Some(now),
-        ("yesterday", time) => (today.yesterday().ok()?, time),
-        ("today", time) => (today, time),
-        ("tomorrow", time) => (today.tomorrow().ok()?, time),
-        _ => (today, text.as_str()),
+    if text == "now" {
+        return Some(now);
+    }
+    let today = local_date(now, &zone)?;
+    let (day, time) = text.split_once(' ').unwrap_or((&text, "00:00"));
+    let (date, time) = match day {
+        "yesterday" => (today.yesterday().ok()?, time),
+        "today" => (today, time),
+        "tomorrow" => (today.tomorrow().ok()?, time),
+        _ => find_weekday(day, today, direction).map_or((today, &*text), |date| (date, time)),
     };
-    let local = date.to_datetime(Time::strptime("%H:%M", time).ok()?);
+    let local = date.to_datetime(parse_time_of_day(time)?);
     Some(Timestamp(zone.to_timestamp(local).ok()?.as_millisecond()))
+}
+
+fn local_date(at: Timestamp, zone: &TimeZone) -> Option<Date> {
+    Some(zone.to_datetime(jiff::Timestamp::from_millisecond(at.0).ok()?).date())
+}
+
+fn find_weekday(name: &str, today: Date, direction: Direction) -> Option<Date> {
+    let step = match direction {
+        Direction::Past => Date::yesterday,
+        Direction::Future => Date::tomorrow,
+    };
+    let mut week = std::iter::successors(Some(today), |date| step(*date).ok()).take(7);
+    week.find(|date| {
+        ["%A", "%a"].iter().any(|form| date.strftime(form).to_string().eq_ignore_ascii_case(name))
+    })
+}
+
+/// Parses `18:30`, `6:30pm` or `6 pm`.
+fn parse_time_of_day(text: &str) -> Option<Time> {
+    let text = text.replace(' ', "");
+    ["%H:%M", "%I:%M%p", "%I%p"].iter().find_map(|form| Time::strptime(form, &text).ok())
 }
 
 #[cfg(test)]
@@ -136,7 +182,12 @@ mod tests {
     #[test]
     fn day_names_use_the_local_date() {
         let now = "2027-01-01T23:30:00Z".parse().unwrap();
-        let parse = |text| parse_day(text, now, TimeZone::get("Europe/Berlin").unwrap());
+        let zone = TimeZone::get("Europe/Berlin").unwrap();
+        let parse = |text| parse_day(text, now, zone.clone(), Direction::Future);
+        assert_eq!(parse("tomorrow 9am"), "2027-01-03T08:00:00Z".parse().ok());
+        assert_eq!(parse("Friday 6:30 PM"), "2027-01-08T17:30:00Z".parse().ok());
+        assert_eq!(parse("sat"), parse("today"));
+        assert_eq!(parse_day("friday", now, zone.clone(), Direction::Past), parse("yesterday"));
         assert_eq!(parse("Tomorrow 02:00"), "2027-01-03T01:00:00Z".parse().ok());
         assert_eq!(parse("today"), "2027-01-01T23:00:00Z".parse().ok());
         assert_eq!(parse("22:00"), "2027-01-02T21:00:00Z".parse().ok());
@@ -150,6 +201,8 @@ mod tests {
         let end = |text| expand_end_in(text, start, zone.clone()).parse::<Timestamp>().ok();
         assert_eq!(end("12h"), "2027-01-13T05:00:00Z".parse().ok());
         assert_eq!(end("09:00"), "2027-01-13T08:00:00Z".parse().ok());
+        assert_eq!(end("friday 9am"), "2027-01-15T08:00:00Z".parse().ok());
+        assert_eq!(end("Tuesday 09:00"), "2027-01-19T08:00:00Z".parse().ok());
         assert_eq!(end("22:00"), "2027-01-12T21:00:00Z".parse().ok());
     }
 

@@ -9,6 +9,7 @@ use crate::{clock, fields, times};
 use anyhow::{Context, Result, ensure};
 use hyperverge_api_types::{NewOverride, OnCall, Route, Shift, Timestamp};
 use hyperverge_control_core::notification::rotation::{Override, Rotation};
+use hyperverge_control_core::time::{self, TimeDelta};
 use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -160,13 +161,20 @@ impl OverrideOptions {
                 (saved, "Added", Vec::from_iter(overrides.last().cloned()))
             }
             channel => {
+                let to_minute = |at: time::Timestamp| at.floor(TimeDelta::from_mins(1));
                 let is_selected = |entry: &Override| {
                     channel.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(&entry.channel))
-                        && (from.is_none() || rotation.parse_time(&entry.from) == start)
+                        && (from.is_none()
+                            || rotation.parse_time(&entry.from).map(to_minute)
+                                == start.map(to_minute))
                 };
                 let (removed, kept): (Vec<_>, Vec<_>) =
                     rotation.overrides().iter().cloned().partition(is_selected);
-                ensure!(!removed.is_empty() || kept.is_empty(), "no override matches");
+                ensure!(
+                    !removed.is_empty() || kept.is_empty(),
+                    "no override matches. The route has overrides {}",
+                    kept.iter().map(describe_override).collect::<Vec<_>>().join("; ")
+                );
                 let patch =
                     json!({ "revision": route["revision"], "rotation": { "overrides": kept } });
                 (client.patch(&format!("{path}?merge=true"), &patch).await?, "Removed", removed)
@@ -174,12 +182,14 @@ impl OverrideOptions {
         };
 
         self.output.print(&response, |route: &Route| {
-            for Override { channel, from, until } in &changed {
-                print::line(&format!(
-                    "{verb} an override for {channel}, from {from} until {until}."
-                ));
+            for entry in &changed {
+                print::line(&format!("{verb} an override {}.", describe_override(entry)));
             }
             print_shifts(std::slice::from_ref(route));
         })
     }
+}
+
+fn describe_override(Override { channel, from, until }: &Override) -> String {
+    format!("for {channel}, from {from} until {until}")
 }

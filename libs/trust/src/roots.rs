@@ -88,19 +88,23 @@ impl Roots {
         &self.custom_roots
     }
 
-    /// Adds a CA unless it is already trusted, because duplicates slow down verification.
+    /// Adds a CA unless it is already trusted, because duplicates slow down verification. A renewed
+    /// copy of a custom root is still listed in [`Self::custom_roots`], for its dates.
     fn add(&mut self, certificate: CertificateDer<'static>) -> Result<(), rustls::Error> {
         self.store.add(certificate.clone())?;
         let roots = &mut self.store.roots;
-        let is_duplicate = roots.split_last().is_some_and(|(new_root, existing_roots)| {
+        let duplicate_index = roots.split_last().and_then(|(new_root, existing_roots)| {
             let identity = |root: &TrustAnchor<'static>| {
                 (root.subject.clone(), root.subject_public_key_info.clone())
             };
-            existing_roots.iter().any(|root| identity(root) == identity(new_root))
+            existing_roots.iter().position(|root| identity(root) == identity(new_root))
         });
-        if is_duplicate {
+        if duplicate_index.is_some() {
             roots.pop();
-        } else {
+        }
+        let is_built_in =
+            duplicate_index.is_some_and(|index| index < webpki_roots::TLS_SERVER_ROOTS.len());
+        if !is_built_in && !self.custom_roots.contains(&certificate) {
             self.custom_roots.push(certificate);
         }
         Ok(())

@@ -144,6 +144,7 @@ fn certificates_and_keys_must_be_valid_pem() {
 fn invalid_certificate_pins_server_name_and_alpn_are_rejected() {
     let pin = "0aF".repeat(22)[..64].to_owned();
     assert_accepted("tls", json!({ "tls": { "pins": vec![&pin; 8] } }));
+    assert_accepted("tls", json!({ "tls": { "pins": [(["AF"; 32].join(":"))] } }));
     let too_many_pins = json!({ "pins": vec![&pin; 9] });
     assert_rejected(
         "tls",

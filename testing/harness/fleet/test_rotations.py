@@ -175,10 +175,14 @@ class Rotations(ShellCase):
         self.assertIn("has no ben in `channels`", mistake.stderr)
 
         override = "hyperverge routes override urgent"
-        self.shell(f"{override} --channel ann --from 2090-01-12T18:00 --until 09:00")
+        self.shell(f"{override} --channel ann --from 2090-01-12T18:00:30 --until 9am")
         self.shell(f"{override} --channel ann --from 2090-02-12T18:00 --until 12h")
         self.shell(f"{override} --channel cy --from 2090-03-12T18:00 --until 1d")
-        self.shell(f"{override} --clear --channel ben", 1)
+        mistake = self.shell(f"{override} --clear --channel ben", 1)
+        self.assertIn("for cy, from 2090-03-12T18:00", mistake.stderr)
+        leaving = self.shell("hyperverge routes edit urgent --remove-from-rotation cy")
+        self.assertIn("cy still has an override", leaving.stderr)
+        self.shell("hyperverge routes edit urgent --add-to-rotation cy")
         self.shell(f"{override} --clear --channel cy")
         rotation = self.api.call("GET", "routes/urgent")["rotation"]
         self.assertEqual((rotation["channels"], rotation["every"]), (["ben", "cy"], "7d"))

@@ -4,6 +4,9 @@
 //! certificate as a server certificate. Some organisations use such certificates, and other clients
 //! accept them. The rule adds no security, because the holder of a CA key can issue any
 //! certificate.
+//!
+//! webpki also ignores the dates of trust anchors. OpenSSL and Go don't, so this module rejects a
+//! path that ends at an expired private CA.
 
 use super::certificate;
 use rustls::{CertificateError as E, OtherError};
@@ -12,16 +15,41 @@ use rustls_pki_types::{
     TrustAnchor, UnixTime,
 };
 use std::sync::Arc;
-use webpki::{Cert, EndEntityCert, Error, KeyUsage};
+use std::time::Duration;
+use webpki::{Cert, EndEntityCert, Error, KeyUsage, VerifiedPath};
 
 /// A certification path, as indices into the intermediates sent by the server. It excludes the
 /// leaf, the trust anchor and anything beyond the anchor.
 pub(super) type CertPath = Vec<usize>;
 
+/// A CA that is trusted in addition to, or instead of, the built-in roots.
+#[derive(Debug)]
+pub(super) struct PrivateCa {
+    anchor: TrustAnchor<'static>,
+    not_after: UnixTime,
+}
+
+impl PrivateCa {
+    pub(super) fn parse(der: &CertificateDer<'_>) -> Option<Self> {
+        let expires_secs = certificate::expiry_secs(&certificate::parse(der)?);
+        let since_epoch = Duration::from_secs(u64::try_from(expires_secs).unwrap_or_default());
+        Some(Self {
+            anchor: webpki::anchor_from_trusted_cert(der).ok()?.to_owned(),
+            not_after: UnixTime::since_unix_epoch(since_epoch),
+        })
+    }
+
+    fn is_copy_of(&self, anchor: &TrustAnchor<'_>) -> bool {
+        self.anchor.subject == anchor.subject
+            && self.anchor.subject_public_key_info == anchor.subject_public_key_info
+    }
+}
+
 /// The inputs needed to build and verify a certification path.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PathBuilder<'a> {
     pub(super) roots: &'a [TrustAnchor<'a>],
+    pub(super) private_cas: &'a [PrivateCa],
     pub(super) intermediates: &'a [CertificateDer<'a>],
     pub(super) now: UnixTime,
     pub(super) algorithms: &'a [&'a dyn SignatureVerificationAlgorithm],
@@ -38,11 +66,22 @@ impl PathBuilder<'_> {
             self.now,
             usage,
             None,
-            None,
+            Some(&|path: &VerifiedPath<'_>| self.verify_anchor(path.anchor())),
         )?;
         let index_of =
             |cert: &Cert<'_>| self.intermediates.iter().position(|der| *der == cert.der());
         Ok(path.intermediate_certificates().filter_map(index_of).collect())
+    }
+
+    /// Rejects an expired private CA, unless a renewed copy of it is also trusted.
+    fn verify_anchor(&self, anchor: &TrustAnchor<'_>) -> Result<(), Error> {
+        let copies = self.private_cas.iter().filter(|ca| ca.is_copy_of(anchor));
+        match copies.map(|ca| ca.not_after).max() {
+            Some(not_after) if not_after < self.now => {
+                Err(Error::CertExpired { time: self.now, not_after })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Verifies a `leaf` that has the CA flag set.

@@ -82,10 +82,13 @@ impl CertRejection {
     ) -> Self {
         let chain = Chain::parse(leaf, intermediates);
         let now_secs = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        let has_expired = |cert: &X509Certificate<'_>| certificate::expiry_secs(cert) < now_secs;
         match error {
+            E::ExpiredContext { .. } if !chain.0.iter().any(has_expired) => {
+                Self::new(Reason::TlsExpired, "chains to a trusted CA that has expired")
+            }
             E::Expired | E::ExpiredContext { .. } => {
-                let issuer = chain
-                    .find_non_leaf_subject(|cert| cert.validity().not_after.timestamp() < now_secs);
+                let issuer = chain.find_non_leaf_subject(has_expired);
                 Self::new(Reason::TlsExpired, describe_problem(issuer, "has expired"))
             }
             E::NotValidYet | E::NotValidYetContext { .. } => {

@@ -4,7 +4,7 @@
 use super::certificate;
 use super::facts::chain_facts;
 use super::options::TlsOptionsError;
-use super::path::{self, CertPath, PathBuilder};
+use super::path::{self, CertPath, PathBuilder, PrivateCa};
 use super::raw_key;
 use super::recorder::HandshakeRecorder;
 use super::rejection::{CertRejection, Chain};
@@ -29,6 +29,8 @@ pub(super) struct TrustStore {
     configured_certs: Vec<CertificateDer<'static>>,
     /// DER-encoded subjects of the CAs that the host trusts in addition to the public roots.
     private_ca_subjects: Vec<Vec<u8>>,
+    /// The CAs of the monitor, if it has any, and otherwise those of the host.
+    private_cas: Vec<PrivateCa>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -37,7 +39,11 @@ impl TrustStore {
     pub(super) fn from_roots(provider: &CryptoProvider, roots: &Roots) -> Self {
         let private_ca_subjects =
             roots.custom_roots().iter().filter_map(certificate::subject_der).collect();
-        Self { private_ca_subjects, ..Self::new(provider, Some(roots.store().clone()), Vec::new()) }
+        Self {
+            private_ca_subjects,
+            private_cas: roots.custom_roots().iter().filter_map(PrivateCa::parse).collect(),
+            ..Self::new(provider, Some(roots.store().clone()), Vec::new())
+        }
     }
 
     /// Creates a store that trusts only the certificates in `pem`.
@@ -62,7 +68,8 @@ impl TrustStore {
         configured_certs: Vec<CertificateDer<'static>>,
     ) -> Self {
         let algorithms = provider.signature_verification_algorithms;
-        Self { roots, configured_certs, private_ca_subjects: Vec::new(), algorithms }
+        let private_cas = configured_certs.iter().filter_map(PrivateCa::parse).collect();
+        Self { roots, configured_certs, private_ca_subjects: Vec::new(), private_cas, algorithms }
     }
 
     /// Returns `true` if the chain comes from a private CA, configured either on the monitor or on
@@ -107,8 +114,13 @@ impl TrustStore {
             parsed => parsed.map_err(path::to_rustls_error)?,
         };
 
-        let algorithms = self.algorithms.all;
-        let builder = PathBuilder { roots: &roots.roots, intermediates, now, algorithms };
+        let builder = PathBuilder {
+            roots: &roots.roots,
+            private_cas: &self.private_cas,
+            intermediates,
+            now,
+            algorithms: self.algorithms.all,
+        };
         let path = match builder.verify(&parsed_leaf) {
             Err(_) if is_explicitly_trusted() => {
                 certificate::verify_validity_period(leaf, now)?;

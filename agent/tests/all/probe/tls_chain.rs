@@ -126,6 +126,29 @@ async fn chain_expiry_depends_on_monitor_trust_anchor() {
 }
 
 #[tokio::test]
+async fn expired_private_ca_fails_unless_its_renewal_is_trusted() {
+    let shared_key = generate_key();
+    let expired_root = root_ca("Root X", &shared_key, 2020);
+    let renewed_root = root_ca("Root X", &shared_key, 2095);
+    let server = serve(&expired_root, &[]).await;
+    let check_with_both_stores = async |pem: String| {
+        let monitor = json!({ "tls": { "ca": pem } });
+        [
+            check_https(&context_with_root(pem), &server, json!({})).await,
+            check_https(&context_with_root(renewed_root.pem()), &server, monitor).await,
+        ]
+    };
+
+    for observation in check_with_both_stores(expired_root.pem()).await {
+        assert_failed(&observation, Reason::TlsExpired);
+        assert!(observation.message.contains("trusted CA that has expired"), "{observation:?}");
+    }
+    for observation in check_with_both_stores(expired_root.pem() + &renewed_root.pem()).await {
+        assert_outcome(&observation, Outcome::Ok, None);
+    }
+}
+
+#[tokio::test]
 async fn expiring_intermediate_is_identified_in_message() {
     let trusted_root = root_ca("Root X", &generate_key(), 2095);
     let intermediate = Issuer::signed_by(ca_params("Between", 2089), generate_key(), &trusted_root);

@@ -118,10 +118,13 @@ impl MonitorBuilder<'_> {
 
         let mut findings = self.collect_findings(request, &members);
         for finding in &findings {
-            if matches!(finding.effect, Effect::Paused | Effect::BlockedWrite) {
-                draft.spec.enabled = false;
-                draft.pause_reasons.insert(finding.cause.clone());
-            }
+            let reason = match finding.effect {
+                Effect::Paused => finding.cause.clone(),
+                Effect::BlockedWrite => format!("`{}` into a read-only check", finding.cause),
+                _ => continue,
+            };
+            draft.spec.enabled = false;
+            draft.pause_reasons.insert(reason);
         }
         findings.retain(|finding| {
             finding.effect != Effect::MissingValue

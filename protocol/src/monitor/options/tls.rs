@@ -26,7 +26,7 @@ pub struct TlsOptions {
     #[serde(deserialize_with = "deserialize_pem", skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// SHA-256 fingerprints (64 hex digits) of accepted leaf certificates.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(deserialize_with = "deserialize_pins", skip_serializing_if = "Vec::is_empty")]
     pub pins: Vec<String>,
     /// The minimum TLS version to accept.
     #[serde(skip_serializing_if = "is_default")]
@@ -91,6 +91,13 @@ impl Default for TlsOptions {
 
 fn is_true(value: &bool) -> bool {
     *value
+}
+
+/// Removes the colons and spaces with which OpenSSL and browsers print a fingerprint.
+fn deserialize_pins<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    let mut pins = Vec::<String>::deserialize(deserializer)?;
+    pins.iter_mut().for_each(|pin| pin.retain(|c| c != ':' && !c.is_whitespace()));
+    Ok(pins)
 }
 
 /// Repairs PEM that was indented or concatenated, because released agents can't parse it.

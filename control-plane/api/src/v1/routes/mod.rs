@@ -165,8 +165,11 @@ impl Writable for types::Route {
         table::store::<Self>(ctx, old_row, draft).await
     }
 
-    async fn finish(_: &mut Context<'_>, saved: &mut Saved<Self>) -> Result<Vec<String>, Problem> {
-        Ok(on_call::list_warnings(saved))
+    async fn finish(
+        ctx: &mut Context<'_>,
+        saved: &mut Saved<Self>,
+    ) -> Result<Vec<String>, Problem> {
+        Ok(on_call::list_warnings(saved, ctx.now))
     }
 }
 

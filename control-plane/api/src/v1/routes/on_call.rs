@@ -10,9 +10,11 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
-use hyperverge_api_types as types;
+use hyperverge_api_types::{self as types, Embedded};
 use hyperverge_control_core::ids::RouteId;
+use hyperverge_control_core::notification::rotation::Override;
 use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::time_text::format_utc;
 use hyperverge_control_store::{channels, routes};
 use serde_json::json;
@@ -54,7 +56,7 @@ pub(super) async fn add_override(
     Ok(response)
 }
 
-pub(super) fn list_warnings(saved: &Saved<types::Route>) -> Vec<String> {
+pub(super) fn list_warnings(saved: &Saved<types::Route>, now: Timestamp) -> Vec<String> {
     let name = &saved.view.name;
     let previous = saved.changes.get("on_call").and_then(|change| change[0].as_str());
     let on_call = saved.view.on_call.as_ref();
@@ -71,7 +73,24 @@ pub(super) fn list_warnings(saved: &Saved<types::Route>) -> Vec<String> {
             saved.view.channels.join(", ")
         )
     });
-    handover.into_iter().chain(gap).collect()
+    handover.into_iter().chain(gap).chain(describe_kept_overrides(saved, now)).collect()
+}
+
+/// Describes the remaining overrides of the channels that an edit removed from the rotation.
+fn describe_kept_overrides(saved: &Saved<types::Route>, now: Timestamp) -> Vec<String> {
+    let Some(Embedded::Typed(rotation)) = &saved.view.rotation else { return Vec::new() };
+    let previous = saved.changes.get("rotation.channels").and_then(|change| change[0].as_array());
+    let is_removed = |channel: &String| {
+        previous.is_some_and(|names| names.contains(&json!(channel)))
+            && !rotation.channels.contains(channel)
+    };
+    let overrides = rotation.overrides().iter();
+    overrides
+        .filter(|entry| is_removed(&entry.channel) && !rotation.has_ended(entry, now))
+        .map(|Override { channel, from, until }| {
+            format!("{channel} still has an override, from {from} until {until}.")
+        })
+        .collect()
 }
 
 /// Describes the handovers that were caused by enabling or disabling `channel`.

@@ -79,7 +79,7 @@ impl Rotation {
     }
 
     /// Returns `true` if the override ended by `at`.
-    pub(super) fn has_ended(&self, entry: &Override, at: Timestamp) -> bool {
+    pub fn has_ended(&self, entry: &Override, at: Timestamp) -> bool {
         self.parse_time(&entry.until).is_some_and(|until| until <= at)
     }
 

@@ -141,7 +141,7 @@ impl<'a> Reconciler<'a> {
             let rank = (
                 !new_ids.contains(&incident.id),
                 !self.is_failing(incident),
-                unrecovered_end(incident).is_none(),
+                unrecovered_end(incident).is_none() && !self.is_down_again(incident),
                 context_ids.contains(&incident.id),
             );
             (is_truncated.then_some(rank), incident.started_at, incident.id)
