@@ -47,7 +47,7 @@ export const RotationFields = ({ value, change, problems }: RotationFieldsProps)
             name="rotation.every"
             problems={problems}
             example="7d"
-            value={value.every ?? ''}
+            value={value.every ?? ""}
             change={(every) => change({ ...value, every })}
           />
           <TextField
