@@ -405,6 +405,9 @@ pub struct NoticeMember {
     #[serde(default, skip_serializing_if = "is_default")]
     #[serde(rename = "is_context")]
     pub is_context_only: bool,
+    /// Whether the monitor recovered from this outage, but now has another one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_down_again: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

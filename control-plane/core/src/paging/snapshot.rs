@@ -120,6 +120,8 @@ pub struct MonitorFacts {
     pub is_intermittent: bool,
     /// When a quorum of regions was last known to be failing (see [`Candidate::quorum_failed_at`]).
     pub failed_at: Option<Timestamp>,
+    /// When a region last started failing, if it still is, even if the failure is unconfirmed.
+    pub failing_since: Option<Timestamp>,
     pub latest_results: LatestResults,
     /// The IP addresses at which the target was last reached.
     pub addresses: BTreeSet<String>,

@@ -125,6 +125,7 @@ async fn load_context(
     snapshot: &mut AlertSnapshot,
     now: Timestamp,
 ) -> Result<(), StoreError> {
+    let mut ids_to_reevaluate = BTreeSet::from_iter(snapshot.monitors_awaiting_recovery());
     let paging = &mut snapshot.paging;
     let incidents = &paging.incidents;
     let ids = Vec::from_iter(paging.incidents.keys().copied());
@@ -165,7 +166,10 @@ async fn load_context(
         open_incidents.iter().filter_map(|incident| incident.monitor_id()).collect();
     let starts = record::load_uncertain_starts(tx, organisation_id, &monitor_ids).await?;
     paging.uncertain_starts = starts.iter().map(|start| start.incident_id).collect();
-    let ids_to_reevaluate = if needs_latest_results { monitor_ids } else { Vec::new() };
+    if needs_latest_results {
+        ids_to_reevaluate.extend(monitor_ids);
+    }
+    let ids_to_reevaluate = Vec::from_iter(ids_to_reevaluate);
     paging.monitors =
         load_monitor_facts(tx, organisation_id, incidents, &ids_to_reevaluate, now).await?;
     load_latest_outcomes(tx, organisation_id, incidents, &mut paging.monitors).await?;

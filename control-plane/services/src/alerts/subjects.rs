@@ -34,6 +34,7 @@ pub async fn load_monitor_facts(
     let mut intermittent_ids = BTreeSet::new();
     let mut revision_times = BTreeMap::new();
     let mut failure_times = BTreeMap::new();
+    let mut failure_starts = BTreeMap::new();
     let mut latest_results = BTreeMap::new();
     let fresh_checks =
         confirmations::load_fresh_checks(tx, organisation_id, to_reevaluate, now).await?;
@@ -42,6 +43,7 @@ pub async fn load_monitor_facts(
             .extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
+        failure_starts.extend(monitor.failing_since(now).map(|at| (monitor.monitor_id, at)));
         let fresh_check_at = fresh_checks.get(&monitor.monitor_id).copied();
         latest_results.insert(
             monitor.monitor_id,
@@ -65,6 +67,7 @@ pub async fn load_monitor_facts(
             settle_until: states.get(&id).and_then(|state| state.settle_until),
             revised_at: revision_times.remove(&id),
             failed_at: failure_times.remove(&id),
+            failing_since: failure_starts.remove(&id),
             latest_results: latest_results.remove(&id).unwrap_or_default(),
             is_intermittent: intermittent_ids.contains(&id),
             addresses: Default::default(),

@@ -158,6 +158,12 @@ pub(super) fn load_snapshot(
         );
     }
 
+    for id in snapshot.monitors_awaiting_recovery() {
+        let facts =
+            paging::load_monitor_facts(db, topology, topology.monitor_by_id[&id], true, now);
+        snapshot.paging.monitors.insert(id, facts);
+    }
+
     let is_loaded = |id| ids.contains(&uuid_to_number(id));
     let groups = db.groups.iter().filter(|(_, group)| is_loaded(group.lead_incident_id));
     snapshot.groups = groups.map(|(_, group)| (group.id, group.clone())).collect();

@@ -197,14 +197,13 @@ pub(super) fn load_monitor_facts(
     db: &Database,
     topology: &Topology,
     monitor: MonitorIndex,
-    has_pending_notification: bool,
+    should_reevaluate: bool,
     now: Timestamp,
 ) -> MonitorFacts {
     let stored_verdict = || db.monitor_states.get(&monitor).map(|state| state.verdict);
     let revision = db.revisions.get(&(monitor, topology.monitors[monitor].revision));
-    // Recompute the verdict if a notification is pending, because the stored verdict may be stale.
-    let current =
-        has_pending_notification.then(|| evaluation::load_monitor(db, topology, monitor, now));
+    // The stored verdict may be stale.
+    let current = should_reevaluate.then(|| evaluation::load_monitor(db, topology, monitor, now));
     let current = current.as_ref();
     MonitorFacts {
         spec: Arc::clone(&topology.monitors[monitor].spec),
@@ -222,6 +221,7 @@ pub(super) fn load_monitor_facts(
             .get(&monitor)
             .is_some_and(|recent| recent.is_rate_suspected()),
         failed_at: current.and_then(|current| current.quorum_failed_at(now)),
+        failing_since: current.and_then(|current| current.failing_since(now)),
         latest_results: current
             .map(|current| LatestResults {
                 fresh_check_at: super::pacing::fresh_check_at(db, monitor, now),

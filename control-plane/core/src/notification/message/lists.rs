@@ -108,7 +108,8 @@ fn member_line(notice: &Notice, member: &NoticeMember, group: &NoticeGroup) -> S
             Some(end) => sanitise_line(&end.kind_label()),
             None => "recovered".to_owned(),
         };
-        return format!("{name}: {outcome} after {duration}");
+        let relapse = if member.is_down_again { ", but is down again" } else { "" };
+        return format!("{name}: {outcome} after {duration}{relapse}");
     }
 
     let error = member.error.as_deref().filter(|error| group.errors != [*error]).map(sanitise_line);

@@ -2,7 +2,7 @@
 //!
 //! | Change | Message |
 //! |---|---|
-//! | All members are resolved | `resolved`, after giving any other failing incidents in the group time to recover |
+//! | All members are resolved | `resolved`, after giving the rest of the group time to recover |
 //! | Nothing was sent yet, or a warning became an outage | `opened` |
 //! | The severity or stage increased, or an outage was confirmed | `widened` |
 //! | Members were added | `widened`, at most once a minute |
@@ -22,13 +22,6 @@ use crate::notification::{NoticeFollowUp, NoticeKind, NoticeRealert};
 use crate::paging::{MIN_GROUP_UPDATE_INTERVAL, StoredGroup};
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
-
-/// How long to wait for the other incidents in a group to recover, in addition to one check
-/// interval.
-const GROUP_RECOVERY_MARGIN: TimeDelta = TimeDelta::from_secs(10);
-/// The wait for a group's other incidents to recover includes one check interval, capped at this
-/// value.
-const MAX_GROUP_RECOVERY_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 
 /// An alert on one channel, with the current state of its member incidents.
 pub(super) struct Alert<'a> {
@@ -180,34 +173,6 @@ impl<'a> Reconciler<'a> {
             group,
             members,
         })
-    }
-
-    /// Returns `true` if the alert should resolve now. Waits briefly for the rest of the group, so
-    /// that one message can report a full recovery.
-    fn should_resolve(&mut self, alert: &Alert<'a>) -> bool {
-        let snapshot = self.snapshot;
-        if !alert.members.iter().all(|member| snapshot.is_resolution_announced(member.incident)) {
-            return false;
-        }
-
-        let has_open_members = |group: &&StoredGroup| {
-            let mut incidents = self.incidents_by_group.get(&group.id).into_iter().flatten();
-            incidents.any(|incident| {
-                group.has_member(incident) && !snapshot.is_resolution_announced(incident)
-            })
-        };
-        let Some(group) = alert.group.filter(has_open_members) else { return true };
-
-        let last_resolved_at =
-            alert.members.iter().filter_map(|member| member.incident.resolved_at).max();
-        let wait = group.interval_ms.min(MAX_GROUP_RECOVERY_INTERVAL) + GROUP_RECOVERY_MARGIN;
-        let Some(last_resolved_at) =
-            last_resolved_at.filter(|at| (TimeDelta::ZERO..wait).contains(&(self.now - *at)))
-        else {
-            return true;
-        };
-        self.schedule_at(alert.members[0].incident, last_resolved_at + wait);
-        false
     }
 
     fn next_message(

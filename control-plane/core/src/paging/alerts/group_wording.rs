@@ -101,7 +101,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns `true` if the monitor recovered from this outage, but is now in another one.
-    fn is_down_again(&self, incident: &Incident) -> bool {
+    pub(super) fn is_down_again(&self, incident: &Incident) -> bool {
         let monitor = self.snapshot.paging.monitor(incident);
         incident.finding().is_outage()
             && incident.resolved_at.is_some()
@@ -202,6 +202,7 @@ impl<'a> Reconciler<'a> {
             is_stopped: incident.details.end.is_some_and(StoredResolution::is_stopped),
             end: incident.details.end.map(Into::into),
             is_context_only: context_ids.contains(&incident.id),
+            is_down_again: self.is_down_again(incident),
         }
     }
 

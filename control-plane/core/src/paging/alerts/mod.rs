@@ -31,6 +31,7 @@ mod group_wording;
 mod old_rows;
 mod ownership;
 mod realert;
+mod recovery;
 mod sent;
 mod wording;
 

@@ -122,6 +122,7 @@ fn suppressed_alert_is_dropped_once_its_incident_is_settling() {
             revised_at: None,
             is_intermittent: false,
             failed_at: None,
+            failing_since: None,
             latest_results: LatestResults::default(),
             addresses: Default::default(),
             certificate: None,

@@ -1,0 +1,83 @@
+//! Decides when an alert whose incidents are all resolved gets its recovery notification.
+//!
+//! A group's recovery waits briefly for the group's other incidents, so that one message can report
+//! a full recovery. It also waits if the alert has more monitors than a message can name and some
+//! are failing again, because readers would assume that the unnamed ones are healthy.
+
+use super::desired::UNSTABLE_RECHECK_DELAY;
+use super::difference::{Alert, Member};
+use super::{AlertKey, AlertSnapshot, Reconciler};
+use crate::ids::MonitorId;
+use crate::incident::Incident;
+use crate::notification::limits::MAX_NOTICE_MEMBERS;
+use crate::paging::StoredGroup;
+use crate::time::TimeDelta;
+use std::collections::BTreeMap;
+
+/// How long to wait for the next check of a group's monitors, in addition to one check interval.
+const GROUP_RECOVERY_MARGIN: TimeDelta = TimeDelta::from_secs(10);
+/// The wait for the next check includes one check interval, capped at this value.
+const MAX_GROUP_RECOVERY_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
+/// The longest time for which monitors that are down again delay the recovery of a large group.
+const MAX_RELAPSE_WAIT: TimeDelta = TimeDelta::from_mins(5);
+
+impl AlertSnapshot {
+    /// Returns the monitors whose latest checks decide whether a large group's recovery can be sent.
+    pub fn monitors_awaiting_recovery(&self) -> Vec<MonitorId> {
+        let mut alerts: BTreeMap<AlertKey, Vec<&Incident>> = BTreeMap::new();
+        for row in self.sent_alerts.iter().filter(|row| !row.is_ended) {
+            alerts.entry(row.key).or_default().extend(self.paging.incidents.get(&row.incident_id));
+        }
+        let recovered = alerts.into_values().filter(|members| {
+            members.len() > MAX_NOTICE_MEMBERS
+                && members.iter().all(|incident| incident.resolved_at.is_some())
+        });
+        recovered.flatten().filter_map(Incident::monitor_id).collect()
+    }
+}
+
+impl<'a> Reconciler<'a> {
+    /// Returns `true` if the alert should resolve now. Otherwise, a later reconciliation decides.
+    pub(super) fn should_resolve(&mut self, alert: &Alert<'a>) -> bool {
+        let incidents = || alert.members.iter().map(|member| member.incident);
+        if !incidents().all(|incident| self.snapshot.is_resolution_announced(incident)) {
+            return false;
+        }
+
+        let last_resolved_at = incidents().filter_map(|incident| incident.resolved_at).max();
+        let (Some(group), Some(resolved_at)) = (alert.group, last_resolved_at) else { return true };
+        let deadline = resolved_at + self.recovery_wait(alert, group);
+        if !(resolved_at..deadline).contains(&self.now) {
+            return true;
+        }
+        // A monitor's new outage belongs to another alert, so its end doesn't trigger this one.
+        let recheck_at = deadline.min(self.now + UNSTABLE_RECHECK_DELAY);
+        self.schedule_at(alert.members[0].incident, recheck_at);
+        false
+    }
+
+    fn recovery_wait(&self, alert: &Alert<'a>, group: &StoredGroup) -> TimeDelta {
+        let snapshot = self.snapshot;
+        let incidents = || alert.members.iter().map(|member| member.incident);
+        // If the channel never heard of the outage, the recovery is also its first report.
+        let would_mislead =
+            alert.members.len() > MAX_NOTICE_MEMBERS && !alert.members.iter().all(Member::is_new);
+        if would_mislead && incidents().any(|incident| self.is_down_again(incident)) {
+            return MAX_RELAPSE_WAIT;
+        }
+
+        let has_unconfirmed_failure = incidents().any(|incident| {
+            let monitor = snapshot.paging.monitor(incident);
+            monitor.and_then(|monitor| monitor.failing_since) > incident.ended_at()
+        });
+        let mut group_incidents = self.incidents_by_group.get(&group.id).into_iter().flatten();
+        let has_open_members = group_incidents.any(|incident| {
+            group.has_member(incident) && !snapshot.is_resolution_announced(incident)
+        });
+        if has_open_members || (would_mislead && has_unconfirmed_failure) {
+            group.interval_ms.min(MAX_GROUP_RECOVERY_INTERVAL) + GROUP_RECOVERY_MARGIN
+        } else {
+            TimeDelta::ZERO
+        }
+    }
+}
