@@ -6,7 +6,7 @@ use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::{format_latency, format_time, format_time_with_seconds};
 use hyperverge_platform::text::normalise_value;
 use hyperverge_protocol::duration::Span;
-use jiff::civil::{Date, Time};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use std::convert::Infallible;
 use std::io::IsTerminal;
@@ -126,8 +126,22 @@ pub(crate) fn expand_end_in(text: &str, start: Timestamp, zone: TimeZone) -> Str
 }
 
 fn expand_day(text: &str, zone: TimeZone, direction: Direction) -> String {
-    parse_day(text, clock::now(), zone, direction)
+    parse_displayed(text, &zone)
+        .or_else(|| parse_day(text, clock::now(), zone, direction))
         .map_or_else(|| text.to_owned(), |at| at.to_string())
+}
+
+/// Parses a time that was copied from the CLI's output, such as `1 Jan 2027, 14:05 CET`. An
+/// abbreviation can be ambiguous, so it must belong to `zone`, the local time zone or UTC.
+fn parse_displayed(text: &str, zone: &TimeZone) -> Option<Timestamp> {
+    let (local, abbreviation) = text.rsplit_once(' ')?;
+    let forms = ["%d %b %Y, %H:%M", "%d %b %Y, %H:%M:%S"];
+    let local = forms.iter().find_map(|form| DateTime::strptime(form, local).ok())?;
+    [zone.clone(), local_zone(), TimeZone::UTC].into_iter().find_map(|zone| {
+        let at = local.to_zoned(zone).ok()?;
+        let is_match = at.strftime("%Z").to_string().eq_ignore_ascii_case(abbreviation);
+        is_match.then(|| Timestamp(at.timestamp().as_millisecond()))
+    })
 }
 
 /// Parses `now`, a time of day, or a day's name with an optional time of day. `direction` decides
@@ -204,6 +218,16 @@ mod tests {
         assert_eq!(end("friday 9am"), "2027-01-15T08:00:00Z".parse().ok());
         assert_eq!(end("Tuesday 09:00"), "2027-01-19T08:00:00Z".parse().ok());
         assert_eq!(end("22:00"), "2027-01-12T21:00:00Z".parse().ok());
+    }
+
+    #[test]
+    fn displayed_times_are_accepted_as_input() {
+        let zone = TimeZone::get("Europe/Berlin").unwrap();
+        let parse = |text| expand_future_in(text, zone.clone()).parse::<Timestamp>().ok();
+        assert_eq!(parse("6 Jan 2027, 09:00 CET"), "2027-01-06T08:00:00Z".parse().ok());
+        assert_eq!(parse("26 Jul 2027, 09:00:30 CEST"), "2027-07-26T07:00:30Z".parse().ok());
+        assert_eq!(parse("26 Jan 2027, 09:00 UTC"), "2027-01-26T09:00:00Z".parse().ok());
+        assert_eq!(parse("26 Jan 2027, 09:00 XYZ"), None);
     }
 
     #[test]
