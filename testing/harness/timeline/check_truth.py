@@ -133,7 +133,7 @@ def region_state_track(
 
 def required_consecutive_checks(state: State, observed: State, settings: MonitorSettings) -> int:
     if state == "unknown":
-        return 1 if observed == "up" else settings.fail_after
+        return settings.fail_after if observed == "down" else 1
     return (
         settings.fail_after
         if STATES_BY_SEVERITY.index(observed) > STATES_BY_SEVERITY.index(state)

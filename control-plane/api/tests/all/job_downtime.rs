@@ -8,6 +8,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::rfc3339;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_scheduler::liveness;
+use hyperverge_control_services::evaluation::evaluate;
 use hyperverge_control_store::{Dialect, Store, params, presence};
 use hyperverge_test_fixtures::editor::{EditorClient, id_from_path, status_page_json};
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -217,6 +218,38 @@ async fn downtime_excuses_only_job_that_was_expected_to_ping() {
         })
         .await;
     }
+}
+
+#[tokio::test]
+async fn job_that_misses_its_deadline_just_before_downtime_goes_down_again() {
+    on_both_databases(async |store| {
+        let job = Job::new(store).await;
+        job.ping("0").await;
+        job.advance_minutes(66).await;
+        assert_eq!(job.verdict().await, "down");
+
+        // The API last recorded that it was alive before the deadline, so the ping may be lost.
+        let mut tx = job.editor.app.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let stopped_at = now - TimeDelta::from_mins(2);
+        presence::record_alive(&mut tx, Role::Api, clock::new_id(), stopped_at).await.unwrap();
+        presence::record_alive(&mut tx, Role::Api, job.process_id, now).await.unwrap();
+        let rows = tx.fetch_all("SELECT organisation_id FROM heartbeats", params![]).await.unwrap();
+        let organisation_id = rows[0].get("organisation_id").unwrap();
+        let ids = vec![id_from_path(&job.monitor_path)];
+        evaluate(&mut tx, organisation_id, ids, TimeDelta::ZERO, now).await.unwrap();
+        tx.commit().await.unwrap();
+        assert_eq!(job.verdict().await, "unknown");
+
+        let mut tx = job.editor.app.shared.store.begin().await.unwrap();
+        let sql = "UPDATE presence SET since = since - $1,
+            heard_at = CASE WHEN run = $2 THEN heard_at ELSE heard_at - $1 END";
+        tx.execute(sql, params![TimeDelta::from_mins(66), job.process_id]).await.unwrap();
+        tx.commit().await.unwrap();
+        job.advance_minutes(66).await;
+        assert_eq!(job.verdict().await, "down");
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::record::RecalculationReason;
 use hyperverge_control_store::states::{self, EvaluationHints, RegionStateKey};
-use hyperverge_control_store::{StoreError, Tx, record};
+use hyperverge_control_store::{StoreError, Tx, heartbeats, record};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
 
@@ -76,7 +76,12 @@ async fn write_changes(
                 None => healthy_regions.push(key),
             }
         }
+        let is_job = monitor.snapshot.monitor.spec.kind == Kind::Heartbeat;
         if let Some(new_state) = monitor.changes.state.take() {
+            if is_job && new_state.verdict != state.verdict {
+                // Whichever task changed the verdict, the job's next deadline must be set again.
+                heartbeats::schedule_next(tx, organisation_id, state.monitor_id, now).await?;
+            }
             let has_changed = (new_state.verdict, new_state.scope) != (state.verdict, state.scope);
             summary.changed_verdicts += usize::from(has_changed);
             verdicts.push(new_state);
@@ -85,7 +90,7 @@ async fn write_changes(
         let monitor_id = state.monitor_id;
         deferred_until.extend(deferrals.regions_due_at.map(|until| (monitor_id, until)));
         // The verdict history of heartbeat monitors is never recalculated.
-        if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
+        if !is_job {
             outdated_history
                 .extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
         }
