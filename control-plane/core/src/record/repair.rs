@@ -44,6 +44,14 @@ pub enum IncidentRepair<'a> {
     Split { recovered_at: Timestamp, end: ResolutionOutcome, next: &'a Outage },
 }
 
+/// One of the outages that an incident reports.
+struct MatchedOutage<'a> {
+    outage: &'a Outage,
+    /// Whether the monitor recovered at any time since the incident's previous outage. Outages that
+    /// the incident doesn't report can lie between the two.
+    follows_recovery: bool,
+}
+
 /// Compares the outages in a window with the incidents that overlap the window, and returns the
 /// repairs needed.
 pub fn plan_repairs<'a>(
@@ -58,9 +66,7 @@ pub fn plan_repairs<'a>(
 
     let mut repairs = Vec::new();
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
-        let matched_outages =
-            outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
-        let matched_outages: Vec<&Outage> = matched_outages.map(|(outage, _)| outage).collect();
+        let matched_outages = matched_outages(incident.id, outages, &owners);
         let (earlier_outages, retained_outages) = matched_outages.split_at(notified_outage_index(
             incident,
             &matched_outages,
@@ -68,7 +74,9 @@ pub fn plan_repairs<'a>(
             cause,
         ));
         repairs.extend(repairs_for_incident(incident, retained_outages, window, cause));
-        repairs.extend(earlier_outages.iter().copied().map(IncidentRepair::CreateMissing));
+        repairs.extend(
+            earlier_outages.iter().map(|matched| IncidentRepair::CreateMissing(matched.outage)),
+        );
     }
 
     let is_missing = |(outage, owner): &(&Outage, &Option<IncidentId>)| {
@@ -96,6 +104,23 @@ pub fn plan_repairs<'a>(
         !matches!(repair, IncidentRepair::CreateMissing(outage) if outage.is_provisional(window, cause))
     });
     repairs
+}
+
+fn matched_outages<'a>(
+    incident_id: IncidentId,
+    outages: &'a [Outage],
+    owners: &[Option<IncidentId>],
+) -> Vec<MatchedOutage<'a>> {
+    let mut matched = Vec::new();
+    let mut has_recovered = false;
+    for (outage, owner) in outages.iter().zip(owners) {
+        has_recovered |= outage.follows_recovery;
+        if *owner == Some(incident_id) {
+            matched.push(MatchedOutage { outage, follows_recovery: has_recovered });
+            has_recovered = false;
+        }
+    }
+    matched
 }
 
 /// Returns the corrections for the resolved incidents of `earlier_outages`.
@@ -168,7 +193,7 @@ pub(super) fn rate_span_repairs(
 /// then belongs to that later outage.
 fn notified_outage_index(
     incident: &ExistingIncident,
-    outages: &[&Outage],
+    outages: &[MatchedOutage<'_>],
     window: &Window,
     cause: RecomputeCause,
 ) -> usize {
@@ -176,8 +201,9 @@ fn notified_outage_index(
         && cause != RecomputeCause::Upgrade
         && window.range.start <= incident.started_at;
     let notified_at = if may_move { incident.notified_at } else { None };
-    let started_before_notification =
-        |outage: &&Outage| outage.follows_recovery && Some(outage.started_at) <= notified_at;
+    let started_before_notification = |matched: &MatchedOutage<'_>| {
+        matched.follows_recovery && Some(matched.outage.started_at) <= notified_at
+    };
     outages.iter().rposition(started_before_notification).unwrap_or(0)
 }
 
@@ -186,10 +212,11 @@ fn notified_outage_index(
 /// split.
 fn repairs_for_incident<'a>(
     incident: &ExistingIncident,
-    outages: &[&'a Outage],
+    matched: &[MatchedOutage<'a>],
     window: &Window,
     cause: RecomputeCause,
 ) -> Vec<IncidentRepair<'a>> {
+    let outages: Vec<&Outage> = matched.iter().map(|matched| matched.outage).collect();
     let (Some(&first_outage), Some(&last_outage)) = (outages.first(), outages.last()) else {
         return Vec::new();
     };
@@ -202,7 +229,7 @@ fn repairs_for_incident<'a>(
 
     let is_open = incident.ended_at.is_none();
     let may_split = !incident.flaps && cause != RecomputeCause::Upgrade;
-    let follows_recovery = |index: &usize| may_split && outages[*index].follows_recovery;
+    let follows_recovery = |index: &usize| may_split && matched[*index].follows_recovery;
     let Some(first_split) = (1..outages.len()).find(follows_recovery) else {
         return vec![update_span(recovered_at)];
     };

@@ -3,9 +3,10 @@
 use crate::record::{build_history, compute_full_history, full_window};
 use hyperverge_control_core::correlation::Verdict::{Down, Unknown, Up};
 use hyperverge_control_core::history::History;
+use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::record::{
-    IncidentRepair, RecomputeCause, Window, compute_history, may_start_in_unconfirmed_failure,
-    plan_repairs, provisional_end,
+    ExistingIncident, IncidentRepair, RecomputeCause, Window, compute_history,
+    may_start_in_unconfirmed_failure, plan_repairs, provisional_end,
 };
 use hyperverge_control_core::recovery::ResolutionOutcome;
 use hyperverge_control_core::time::Timestamp;
@@ -99,4 +100,34 @@ fn outage_gets_no_late_incident_while_a_failing_region_may_continue_it() {
     assert_eq!(compute("......x"), (0, Some(at(6))), "the next check decides");
     assert_eq!(compute("......xx"), (0, None), "the outage continues");
     assert_eq!(compute("......x."), (1, None), "the outage ended with the edit");
+}
+
+#[test]
+fn incident_is_split_at_a_recovery_that_precedes_an_outage_of_another_incident() {
+    // Raising the quorum at second 12 ends the second outage. The third begins without a recovery.
+    let early_region = "..xxxx....xxxxxxxx....";
+    let regions = [early_region, early_region, "..xxxx........xxxx...."];
+    let policy = json!({ "policy": { "quorum": "all" } });
+    let outages = compute_full_history(build_history(&regions, &[(12, policy)]), 22).outages;
+    let recoveries = Vec::from_iter(outages.iter().map(|outage| outage.follows_recovery));
+    assert_eq!(recoveries[1..], [true, false]);
+
+    let incident = |id, start, end, last_down| ExistingIncident {
+        id: IncidentId::from_uuid(uuid::Uuid::from_u128(id)),
+        started_at: at(start),
+        ended_at: Some(at(end)),
+        last_down_at: Some(at(last_down)),
+        notified_at: Some(at(start + 1)),
+        flaps: false,
+        is_rate: false,
+        is_local: false,
+    };
+    let incidents = [incident(1, 2, 18, 15), incident(2, 10, 12, 11)];
+    let repairs = plan_repairs(&outages, &incidents, &full_window(22), RecomputeCause::StateChange);
+    let shortened = IncidentRepair::UpdateSpan {
+        incident_id: incidents[0].id,
+        started_at: Some(at(2)),
+        recovered_at: Some(at(6)),
+    };
+    assert_eq!(repairs[..2], [shortened, IncidentRepair::CreateMissing(&outages[2])]);
 }
