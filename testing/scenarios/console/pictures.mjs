@@ -26,7 +26,7 @@ const picture = async (page, name) => {
 mkdirSync(SHOTS, { recursive: true });
 const page = await open({ viewport: { width: 1440, height: 900 } });
 await page.getByRole("note").waitFor(WITHIN);
-await page.getByText("All 15 monitors are up").waitFor(WITHIN);
+await page.getByText(/All \d+ monitors are up/).waitFor(WITHIN);
 await page.goto(`${BASE}/ui/regions?range=24h`);
 await page.locator(".tile.past").first().click();
 await page.locator(".slowdowns").waitFor(WITHIN);
