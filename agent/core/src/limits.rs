@@ -102,6 +102,9 @@ pub const DEFAULT_HEARTBEAT_INTERVAL_MS: i64 = 10_000;
 pub const HEARTBEAT_RANGE_MS: (i64, i64) = (500, 60_000);
 /// Number of unanswered heartbeats after which the connection is closed.
 pub const MAX_UNANSWERED_HEARTBEATS: usize = 3;
+/// If a heartbeat is overdue by more than this, the agent was suspended and the gateway has dropped
+/// the connection. The agent reconnects instead of waiting for its heartbeats to go unanswered.
+pub const MAX_HEARTBEAT_DELAY_MS: i64 = 35_000;
 /// How long the agent waits for a response to its `Hello`.
 pub const WELCOME_TIMEOUT_MS: i64 = 10_000;
 /// How long an upload queue pauses after the control plane permanently rejects a batch.

@@ -5,7 +5,7 @@
 //! Disconnected --connected--> Handshaking --Welcome--> Reconciling --reconciled--> Established
 //! ```
 //!
-//! A disconnect or three unanswered heartbeats return the session to `Disconnected`.
+//! A disconnect, a long suspend or three unanswered heartbeats return the session to `Disconnected`.
 //!
 //! Batches stay on disk until they are acknowledged. Each lane sends its batches in sequence order,
 //! and the live lane has priority. Each heartbeat response grants credit for a number of backlog
@@ -22,8 +22,8 @@ mod tests;
 use crate::Lane;
 use crate::limits::{
     BACKLOG_WINDOW, BUSY_BACKOFF_RANGE_MS, DEFAULT_HEARTBEAT_INTERVAL_MS, HEARTBEAT_RANGE_MS,
-    LIVE_WINDOW, MAX_UNANSWERED_HEARTBEATS, REJECTED_BACKOFF_MS, SEQUENCE_MISMATCH_BACKOFF_MS,
-    WELCOME_TIMEOUT_MS,
+    LIVE_WINDOW, MAX_HEARTBEAT_DELAY_MS, MAX_UNANSWERED_HEARTBEATS, REJECTED_BACKOFF_MS,
+    SEQUENCE_MISMATCH_BACKOFF_MS, WELCOME_TIMEOUT_MS,
 };
 use hyperverge_protocol::wire::{BatchAcknowledged, HeartbeatReply, Refusal, RefusalCode, Welcome};
 use lane::LaneSender;
@@ -84,6 +84,8 @@ pub enum DisconnectReason {
     WelcomeTimeout,
     #[error("the control plane stopped responding to heartbeats")]
     HeartbeatTimeout,
+    #[error("the connection expired while the agent was suspended")]
+    Suspended,
     #[error("the control plane requested results that are no longer buffered")]
     SequenceMismatch,
     /// The control plane rejected this agent. Reconnecting will fail until an operator intervenes.
@@ -301,6 +303,9 @@ impl Session {
                 self.close(DisconnectReason::WelcomeTimeout);
             }
             Phase::Established if boot_ms >= self.next_heartbeat_ms => {
+                if boot_ms - self.next_heartbeat_ms > MAX_HEARTBEAT_DELAY_MS {
+                    return self.close(DisconnectReason::Suspended);
+                }
                 if self.unanswered_heartbeats.len() >= MAX_UNANSWERED_HEARTBEATS {
                     return self.close(DisconnectReason::HeartbeatTimeout);
                 }

@@ -39,6 +39,19 @@ fn sent_batches(effects: &[Effect]) -> Vec<(Lane, u64)> {
 }
 
 #[test]
+fn session_reconnects_after_a_long_suspend() {
+    let mut session = Session::new([], []);
+    establish(&mut session, 0);
+    session.handle_timeout(35_000);
+    assert_eq!(drain_effects(&mut session, 35_000), [Effect::SendHeartbeat { boot_ms: 35_000 }]);
+    session.handle_timeout(600_000);
+    assert_eq!(
+        drain_effects(&mut session, 600_000),
+        [Effect::Disconnect(DisconnectReason::Suspended)]
+    );
+}
+
+#[test]
 fn no_batches_are_sent_before_handshake_completes() {
     let mut session = Session::new([3], [1]);
     session.handle_connected(0);
