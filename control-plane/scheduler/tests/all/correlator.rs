@@ -2,6 +2,7 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
+use hyperverge_control_core::notification::limits::MAX_NOTICE_MEMBERS;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::paging::{self, Plan};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -107,6 +108,31 @@ async fn partial_recovery_after_monitor_edit_defers_notification() {
         env.run_correlator().await;
         let timeline = env.timeline(env.incident_for("edited").await.id).await;
         assert_eq!(timeline.last().unwrap().1, "Alert delayed: the failing regions are recovering");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn update_of_a_large_group_names_its_latest_member() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let mut ids = Vec::new();
+        for number in 0..MAX_NOTICE_MEMBERS + 4 {
+            ids.push(env.create_monitor(&format!("m{number}"), "edge.example", json!({})).await);
+        }
+        let straggler = env.create_monitor("straggler", "edge.example", json!({})).await;
+        for batch in [&ids[..2], &ids[2..], &[straggler]] {
+            env.set_failing_regions(batch, &[0]).await;
+            env.run_correlator().await;
+        }
+        env.advance_one_minute().await;
+        env.run_correlator().await;
+
+        let outbox = env.outbox().await;
+        assert_eq!(channels_and_kinds(&outbox), [("hook", Opened), ("hook", Widened)]);
+        let group = outbox[1].1.group.as_ref().unwrap();
+        assert_eq!(group.members.len(), MAX_NOTICE_MEMBERS);
+        assert_eq!((&*group.members[0], &*group.new_members[0]), ("straggler", "straggler"));
     })
     .await;
 }

@@ -135,7 +135,8 @@ impl<'a> Reconciler<'a> {
         }
 
         // If the list will be truncated, sort new, failing and unrecovered members first so that
-        // they remain visible.
+        // they remain visible. The latest new members lead, because they are the most likely to
+        // have another cause.
         let is_truncated = own.len() > MAX_NOTICE_MEMBERS;
         own.sort_by_cached_key(|incident| {
             let rank = (
@@ -143,6 +144,7 @@ impl<'a> Reconciler<'a> {
                 !self.is_failing(incident),
                 unrecovered_end(incident).is_none() && !self.is_down_again(incident),
                 context_ids.contains(&incident.id),
+                Reverse(new_ids.contains(&incident.id).then_some(incident.started_at)),
             );
             (is_truncated.then_some(rank), incident.started_at, incident.id)
         });
