@@ -32,7 +32,8 @@
 //! first.
 //!
 //! An agent is trusted again once at most a quarter of its subsequent observations are failures
-//! that no other agent sees and that don't predate the fault.
+//! that no other agent sees and that don't predate the fault. That takes at least
+//! [`MIN_DISTRUST_DURATION`], unless the agent is part of a new outage's quorum.
 
 mod compare;
 mod decide;
@@ -66,7 +67,7 @@ pub const CONFIRMATION_GRACE: TimeDelta = TimeDelta::from_secs(2);
 /// Time needed to request checks from other agents and receive the results, excluding the checks
 /// themselves.
 const DELIVERY_OVERHEAD: TimeDelta = TimeDelta::from_secs(5);
-/// Minimum time for which a faulty agent's results are ignored.
+/// Minimum time for which a faulty agent's results are ignored, unless that would hide an outage.
 pub const MIN_DISTRUST_DURATION: TimeDelta = TimeDelta::from_mins(1);
 
 /// The data used to compare an organisation's agents.
@@ -114,10 +115,18 @@ impl TrustInput {
             .map_or(now, |start| recovery_times.fold(start, Timestamp::max).min(now))
     }
 
+    /// Returns from when the results of an agent that is trusted again at `now` count. An outage that
+    /// the agent has just seen with others keeps its real start.
+    pub(crate) fn fault_end(&self, agent_id: &str, now: Timestamp) -> Timestamp {
+        self.distrusted_at(agent_id)
+            .and_then(|since| self.compare(now).fault_end_for_outage(agent_id, since))
+            .map_or(now, |end| end.min(now))
+    }
+
     /// Returns when the other agents began to fail too, if that is why a distrusted agent's results
     /// match theirs again. Its failures count from then, so that the outage keeps its real start.
     pub(crate) fn shared_outage_start(&self, agent_id: &str, now: Timestamp) -> Option<Timestamp> {
-        let distrusted_at = self.agents.iter().find(|agent| agent.id == agent_id)?.distrusted_at?;
+        let distrusted_at = self.distrusted_at(agent_id)?;
         let observations = self.targets.iter().flat_map(|target| &target.observations);
         let (own, others): (Vec<_>, Vec<_>) =
             observations.partition(|observation| observation.agent == agent_id);
@@ -129,6 +138,10 @@ impl TrustInput {
 
         let failure_starts = others.iter().filter_map(|observation| observation.failing_since);
         failure_starts.filter(|since| *since > distrusted_at).min()
+    }
+
+    fn distrusted_at(&self, agent_id: &str) -> Option<Timestamp> {
+        self.agents.iter().find(|agent| agent.id == agent_id)?.distrusted_at
     }
 
     fn compare(&self, now: Timestamp) -> FleetComparison<'_> {
@@ -311,7 +324,9 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     let updated_comparison = LazyCell::new(|| FleetComparison::new(input, &trusted_agents, now));
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
-        if now - distrusted_at >= MIN_DISTRUST_DURATION
+        let may_end = now - distrusted_at >= MIN_DISTRUST_DURATION
+            || updated_comparison.fault_end_for_outage(&agent.id, distrusted_at).is_some();
+        if may_end
             && (!agent.has_assignments
                 || updated_comparison.has_recovered(&agent.id, distrusted_at))
         {

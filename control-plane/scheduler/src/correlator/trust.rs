@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::paging::network_prefix;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::vantage::{FleetSnapshot, TrustChanges, TrustPlan, evaluate_trust};
+use hyperverge_control_core::vantage::{FleetSnapshot, TrustChanges, evaluate_trust};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{StoreError, Tx, agents, samples, states, target_observations};
@@ -91,7 +91,7 @@ pub(super) async fn update_agents(
     changes: &TrustChanges,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let TrustPlan { to_distrust, to_trust, .. } = &changes.plan;
+    let to_distrust = &changes.plan.to_distrust;
     if !to_distrust.is_empty() {
         agents::mark_distrusted(tx, organisation_id, to_distrust.clone(), now).await?;
         let states =
@@ -106,8 +106,8 @@ pub(super) async fn update_agents(
             agents::insert_distrust_period(tx, organisation_id, &period).await?;
         }
     }
-    if !to_trust.is_empty() {
-        agents::mark_trusted(tx, organisation_id, to_trust.clone(), now).await?;
+    for (agent_id, fault_end) in &changes.fault_ends {
+        agents::mark_trusted(tx, organisation_id, agent_id, *fault_end).await?;
     }
     Ok(())
 }
@@ -118,7 +118,6 @@ pub(super) async fn reset_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &TrustChanges,
-    now: Timestamp,
 ) -> Result<(), StoreError> {
     let monitors: Vec<MonitorId> = changes.monitors_of_recovered_agents().into_iter().collect();
     if monitors.is_empty() {
@@ -127,7 +126,7 @@ pub(super) async fn reset_states(
     for (monitor_id, region_id, row) in
         states::load_region_states(tx, organisation_id, monitors).await?
     {
-        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row, now) {
+        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row) {
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }

@@ -60,8 +60,9 @@ pub(super) fn update_agent_trust(
         start_period(db, topology, &changes, agent, now);
         events.push(ControlEvent::AgentDistrusted(agent));
     }
-    for agent in changes.plan.to_trust.iter().filter_map(agent_index) {
-        end_period(db, agent, now);
+    for (id, fault_end) in &changes.fault_ends {
+        let Some(agent) = agent_index(id) else { continue };
+        end_period(db, agent, *fault_end);
         db.distrusted.remove(&agent);
         events.push(ControlEvent::AgentTrusted(agent));
     }
@@ -71,7 +72,7 @@ pub(super) fn update_agent_trust(
         for region in &topology.monitors[monitor].regions {
             let key = (topology.monitors[monitor].id, topology.regions[*region].id);
             let row = db.region_states.get(&(monitor, *region));
-            if let Some(row) = row.and_then(|row| changes.reset_region_state(key, row, now)) {
+            if let Some(row) = row.and_then(|row| changes.reset_region_state(key, row)) {
                 db.region_states.put((monitor, *region), row);
             }
         }
@@ -131,11 +132,11 @@ fn start_period(
     db.distrust_periods.put((agent, from), None);
 }
 
-fn end_period(db: &mut Database, agent: AgentIndex, now: Timestamp) {
+fn end_period(db: &mut Database, agent: AgentIndex, until: Timestamp) {
     let open_period =
         db.distrust_periods.iter().find(|((other, _), until)| *other == agent && until.is_none());
     if let Some((&key, _)) = open_period {
-        db.distrust_periods.put(key, Some(now));
+        db.distrust_periods.put(key, Some(until));
     }
 }
 
