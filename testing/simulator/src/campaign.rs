@@ -91,6 +91,10 @@ impl Summary {
             ("group messages checked for other teams' monitors", on_call.group_messages),
             ("outages interrupted by a fault of HyperVerge", on_call.interrupted_outages),
             ("handovers during an outage", on_call.handovers),
+            ("outages of many hosts with the same error", on_call.shared_errors),
+            ("outages that an offline region left unconfirmed", on_call.unconfirmed_outages),
+            ("outages just after an agent's fault", on_call.outages_after_distrust),
+            ("agents whose fallback alerts were checked", on_call.fallback_agents),
         ] {
             writeln!(f, "| {label} | {count} |")?;
         }

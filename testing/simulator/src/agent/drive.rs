@@ -164,6 +164,9 @@ impl Process {
         self.session.handle_timeout(clocks.boot_ms);
         self.drain_session_effects(host);
         host.fallback.tick(host.clocks(), host.now);
+        if host.fallback.is_awaiting_commit(clocks.boot_ms) && self.connect_at > Some(host.now) {
+            host.actions.push(Action::Connect { delay_ms: 0 });
+        }
     }
 
     fn drain_schedule_effects(&mut self, host: &mut HostContext<'_>) {

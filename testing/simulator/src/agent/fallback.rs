@@ -1,10 +1,10 @@
-//! Runs the production fallback state machine, with a receiver that accepts every message.
+//! Runs the production fallback state machine, with a receiver that accepts every message that reaches it.
 //!
 //! The plan arrives with the assignments, and a region's first agent is always its primary.
 
 use super::AgentAssignments;
 use crate::world::topology::{AgentIndex, Topology};
-use hyperverge_agent_core::fallback::{Fallback, SavedState};
+use hyperverge_agent_core::fallback::{Fallback, SavedState, SendError};
 use hyperverge_agent_core::schedule::Now;
 use hyperverge_control_core::fallback::{
     ChannelTemplates, FallbackSettings, MonitorRules, global_maintenance,
@@ -35,6 +35,8 @@ pub struct AgentFallback {
     saved: SavedState,
     name: String,
     pub sent: Vec<FallbackRecord>,
+    /// The virtual time until which the agent can't reach the receiver.
+    pub unreachable_until: i64,
 }
 
 impl AgentFallback {
@@ -71,11 +73,20 @@ impl AgentFallback {
         }
     }
 
+    pub(super) fn is_awaiting_commit(&self, boot_ms: i64) -> bool {
+        self.machine.as_ref().is_some_and(|machine| machine.is_awaiting_commit(boot_ms))
+    }
+
     /// Sends the messages that are due. `at_ms` is the virtual time.
     pub(super) fn tick(&mut self, now: Now, at_ms: i64) {
         let Some(machine) = &mut self.machine else { return };
         machine.handle_timeout(now);
         while let Some(delivery) = machine.poll_delivery() {
+            if at_ms < self.unreachable_until {
+                machine.handle_sent(delivery, Err(SendError::default()), now);
+                continue;
+            }
+
             let message = &delivery.message;
             let text = format!("{}. {}", message.title, message.text);
             if !delivery.is_connection_test {

@@ -30,6 +30,8 @@ pub struct Process {
     pub reconnect_backoff: ReconnectBackoff,
     /// The ID of the current connection, if any.
     pub connection: Option<u64>,
+    /// When the next connection attempt is due, while the agent is waiting for it.
+    pub connect_at: Option<i64>,
     /// The scheduled wakeup time. Wakeups for any other time are stale and ignored.
     pub wake_at: Option<i64>,
 }
@@ -52,6 +54,7 @@ impl Process {
             has_loaded_assignments: false,
             reconnect_backoff: ReconnectBackoff::default(),
             connection: None,
+            connect_at: None,
             wake_at: None,
         }
     }

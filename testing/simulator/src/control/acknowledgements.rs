@@ -1,15 +1,17 @@
-//! Acknowledges alerts. Mirrors `control-plane/store/src/incidents/acknowledge.rs`.
+//! Acknowledges and silences alerts. Mirrors `control-plane/store/src/incidents/acknowledge.rs`.
 
 use super::apply::update_incident;
 use super::database::{Database, IncidentId};
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::ControlEvent;
 use super::{alerts, paging};
+use crate::limits::MAX_DURATION_MS;
 use crate::scenario::Acknowledgement;
 use crate::world::topology::Topology;
-use hyperverge_control_core::ids::{ActorId, MonitorId};
+use hyperverge_control_core::ids::{ActorId, MonitorId, SuppressionId};
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::paging::{AlertKey, AlertSnapshot, PassedCheck, link_coverage};
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,17 +26,10 @@ pub(super) fn acknowledge_alerts(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let Some(channel) = topology.channels.iter().position(|name| *name == acknowledgement.channel)
-    else {
-        return;
-    };
-    let open_alerts =
-        db.sent_alerts.iter().filter(|((_, index), row)| *index == channel && !row.is_ended);
-    let keys: BTreeSet<AlertKey> = open_alerts.map(|(_, row)| row.key).collect();
-
     let whole_group = acknowledgement.whole_group;
-    let actor: ActorId = number_to_uuid(if whole_group { EDITOR } else { channel as u64 });
-    for key in keys {
+    for key in open_alerts(db, topology, &acknowledgement.channel) {
+        let channel = uuid_to_number(key.channel_id) as usize;
+        let actor: ActorId = number_to_uuid(if whole_group { EDITOR } else { channel as u64 });
         let incident = uuid_to_number(key.lead);
         let members = if whole_group {
             group_members(db, incident)
@@ -52,6 +47,36 @@ pub(super) fn acknowledge_alerts(
         }
         events.push(ControlEvent::Acknowledged { incident, channel, whole_group });
     }
+}
+
+/// Returns the silences that the API would store for the incidents of the channel's open alerts.
+pub(super) fn build_silences(
+    db: &Database,
+    topology: &Topology,
+    channel: &str,
+    now: Timestamp,
+) -> Vec<Suppression> {
+    let silences = open_alerts(db, topology, channel).into_iter().filter_map(|key| {
+        let monitor = paging::incident_monitor(db.incidents.get(&uuid_to_number(key.lead))?)?;
+        let monitors = vec![topology.monitors[monitor].name().to_owned()];
+        Some(Suppression {
+            id: SuppressionId::from_uuid(key.lead.as_uuid()),
+            kind: SuppressionKind::Silence,
+            text: format!("silenced by {channel}"),
+            matchers: Matchers { monitors, ..Matchers::default() },
+            incident_id: Some(key.lead),
+            starts_at: now,
+            ends_at: now + TimeDelta::from_millis(MAX_DURATION_MS),
+        })
+    });
+    silences.collect()
+}
+
+fn open_alerts(db: &Database, topology: &Topology, channel: &str) -> BTreeSet<AlertKey> {
+    let rows = db.sent_alerts.iter();
+    rows.filter(|((_, index), row)| topology.channels[*index] == channel && !row.is_ended)
+        .map(|(_, row)| row.key)
+        .collect()
 }
 
 /// Returns `primary_incident` and the announced members of its group.

@@ -60,6 +60,9 @@ pub(super) fn reconcile(
             row.acknowledged_by = Some(inherited.acknowledged_by);
         });
     }
+    for (id, details) in changes.silence_exemptions {
+        update_incident(db, uuid_to_number(id), |row| row.details = details);
+    }
     changes.notes.iter().for_each(|note| append_to_timeline(db, note, now));
     changes.groups.into_iter().for_each(|group| db.groups.put(uuid_to_number(group.id), group));
 

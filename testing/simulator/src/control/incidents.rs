@@ -20,7 +20,7 @@ pub(super) fn number_to_uuid<I: Id>(number: u64) -> I {
 }
 
 /// Returns the incident or group number encoded in `id`.
-pub(super) fn uuid_to_number(id: impl Id) -> u64 {
+pub(crate) fn uuid_to_number(id: impl Id) -> u64 {
     u64::try_from(id.as_uuid().as_u128()).unwrap_or(0)
 }
 

@@ -20,7 +20,7 @@ mod confirmations;
 mod correlator;
 mod evaluation;
 mod fleet;
-mod incidents;
+pub(crate) mod incidents;
 mod jobs;
 mod marks;
 mod overload;
@@ -42,6 +42,7 @@ use database::Database;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 use note::ControlEvent;
@@ -166,6 +167,12 @@ impl ControlPlane {
         let transaction = self.db.roll_back();
         self.db.commit(transaction);
         events
+    }
+
+    /// Returns a silence for the incident of each alert that the channel holds.
+    pub fn build_silences(&self, topology: &Topology, channel: &str, now: i64) -> Vec<Suppression> {
+        let clock = Timestamp::from_millis(self.clock(now));
+        acknowledgements::build_silences(&self.db, topology, channel, clock)
     }
 
     /// Returns `true` if HyperVerge's alerting logic runs.

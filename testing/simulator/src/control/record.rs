@@ -151,8 +151,23 @@ pub(super) fn is_duration_uncertain(
     incident.monitor_id().map(|id| topology.monitor_by_id[&id]).is_some_and(|monitor| {
         let watermark =
             watermark(db, topology, monitor, incident.started_at..now, Timestamp::UNIX_EPOCH);
+        let interval = TimeDelta::from_millis(topology.monitors[monitor].interval);
         incident.is_duration_uncertain(watermark, marks::late_from(db, monitor), now)
+            || last_failed_at(db, monitor, incident)
+                .is_some_and(|at| incident.may_have_ended_unchecked(at, interval))
     })
+}
+
+/// Returns the start of the last failed check during a resolved incident.
+fn last_failed_at(db: &Database, monitor: MonitorIndex, incident: &Incident) -> Option<Timestamp> {
+    let outage = incident.started_at..incident.ended_at()?;
+    let first_key = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
+    let results = db.results.range(first_key(monitor)..first_key(monitor + 1));
+    results
+        .filter_map(|(_, report)| report.as_ref()?.as_check())
+        .filter(|check| check.outcome == Outcome::Fail && outage.contains(&check.started_at))
+        .map(|check| check.started_at)
+        .max()
 }
 
 fn complete_through(db: &Database, assignment: &AssignmentRow) -> Timestamp {

@@ -11,6 +11,7 @@
 //! four is instead an everyday situation at default settings (see `on_call.rs`).
 
 mod changes;
+mod fallback;
 mod on_call;
 mod operators;
 mod pick;

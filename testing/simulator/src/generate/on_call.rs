@@ -6,14 +6,14 @@
 //! To add a situation, write a function that returns the scenario's monitors, faults and operator
 //! actions, and list it in [`SITUATIONS`].
 
-use super::{WARM_UP_SECS, seconds};
+use super::{WARM_UP_SECS, fallback, seconds};
 use crate::random::Random;
 use serde_json::{Value, json};
 
 /// Generates a scenario file whose first fault starts at the given second.
 type Situation = fn(i64, &mut Random) -> Value;
 
-const SITUATIONS: [Situation; 7] = [
+const SITUATIONS: [Situation; 13] = [
     deployment,
     dead_host,
     crash_loop,
@@ -21,6 +21,12 @@ const SITUATIONS: [Situation; 7] = [
     dependency_outage,
     two_teams,
     interrupted_outage,
+    outage_with_missing_region,
+    many_hosts,
+    silenced_group,
+    outage_after_agent_fault,
+    fallback::dead_control_plane,
+    fallback::absent_agent,
 ];
 pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 
@@ -29,7 +35,9 @@ pub(super) fn situation(number: u64, random: &mut Random) -> Value {
     let generate = SITUATIONS[(number % SITUATIONS.len() as u64) as usize];
     let start = WARM_UP_SECS + random.between(0, 60);
     let mut file = generate(start, random);
-    file["regions"] = json!(REGIONS[..random.between(1, 3).unsigned_abs() as usize]);
+    if file["regions"].is_null() {
+        file["regions"] = json!(REGIONS[..random.between(1, 3).unsigned_abs() as usize]);
+    }
     file["channels"] = json!(["default", "shop", "shop-manager", "billing", "billing-manager"]);
     // Every third round of situations has a rotation.
     if (number / SITUATIONS.len() as u64) % 3 == 1 && file["routes"].is_null() {
@@ -65,6 +73,12 @@ pub(super) fn monitor(name: &str) -> Value {
 /// Returns `count` monitors that share one host.
 fn monitors_on_host(name: &str, count: i64) -> Value {
     json!({ "name": name, "target": "https://edge.shared.example/", "copies": count })
+}
+
+/// Returns `count` monitors that share neither a domain nor a network.
+fn unrelated_monitors(name: &str, count: i64) -> Value {
+    let target = format!("https://www.{name}-#.example/");
+    json!({ "name": name, "target": target, "address": "10.#.0.1", "copies": count, "hosts": count })
 }
 
 pub(super) fn outage(kind: &str, monitors: &str, start: i64, duration: i64) -> Value {
@@ -110,6 +124,15 @@ fn dead_host(start: i64, random: &mut Random) -> Value {
         "settle": "5m",
         "monitors": [monitors_on_host("page", random.between(10, 40)), monitor("docs")],
         "faults": [outage(random_kind(random), "page*", start, random.between(150, 220))],
+    })
+}
+
+/// Many unrelated hosts fail with the same error, because of a cause that has no monitor.
+fn many_hosts(start: i64, random: &mut Random) -> Value {
+    json!({
+        "settle": "5m",
+        "monitors": [unrelated_monitors("site", random.between(10, 20)), monitor("docs")],
+        "faults": [outage(random_kind(random), "site*", start, random.between(240, 330))],
     })
 }
 
@@ -206,12 +229,51 @@ fn two_teams(start: i64, random: &mut Random) -> Value {
     })
 }
 
+/// One team silences its alert for a dead host, before another team's monitor notices the outage.
+fn silenced_group(start: i64, random: &mut Random) -> Value {
+    let mut pages = monitors_on_host("shop-page", random.between(4, 8));
+    pages["labels"] = json!({ "team": "shop" });
+    let mut slow_monitor = monitors_on_host("billing-report", 1);
+    slow_monitor["labels"] = json!({ "team": "billing" });
+    slow_monitor["policy"] = json!({ "confirm": false, "fail_after": 3 });
+
+    let silenced_at = seconds(start + random.between(80, 110));
+    json!({
+        "settle": "5m",
+        "monitors": [pages, slow_monitor],
+        "routes": [team_route("shop", 180), team_route("billing", 180)],
+        "faults": [outage(random_kind(random), "*", start, 450)],
+        "acknowledgements": [{ "at": silenced_at, "channel": "shop", "silence": true }],
+    })
+}
+
+/// An agent's resolver fails briefly, and a short outage follows that needs the agent's vote.
+/// Intervals are short, so that both fit into the minimum period of distrust.
+fn outage_after_agent_fault(start: i64, random: &mut Random) -> Value {
+    let monitors = [unrelated_monitors("site", random.between(4, 8)), monitor("api")];
+    let monitors = monitors.map(|mut monitor| {
+        monitor["interval"] = "5s".into();
+        monitor["timeout"] = "2s".into();
+        monitor
+    });
+    let duration = random.between(8, 15);
+    let agent_fault = json!({
+        "kind": "agent_dns",
+        "regions": REGIONS[..1],
+        "at": seconds(start),
+        "for": seconds(duration),
+    });
+    let outage_start = start + duration + random.between(0, 15);
+    json!({
+        "settle": "5m",
+        "regions": REGIONS[..2],
+        "monitors": monitors,
+        "faults": [agent_fault, outage("refuse", "api", outage_start, random.between(35, 50))],
+    })
+}
+
 /// The agents or the control plane are away for several minutes in the middle of an outage.
 fn interrupted_outage(start: i64, random: &mut Random) -> Value {
-    if random.chance(0.5) {
-        return outage_with_missing_region(start, random);
-    }
-
     let absence = random.between(60, 300);
     let kinds = ["agent_crash", "partition", "control_crash", "database"];
     let mut interruption = json!({
@@ -237,8 +299,10 @@ fn outage_with_missing_region(start: i64, random: &mut Random) -> Value {
         "at": seconds(start),
         "for": seconds(absence),
     });
-    let outage_start = start + random.between(10, 120);
+    let outage_start = start + random.between(0, 120);
     json!({
+        // Only with two regions does the missing one decide the quorum.
+        "regions": random.chance(0.5).then_some(&REGIONS[..2]),
         "monitors": [monitor("api"), monitor("docs")],
         "faults": [outage(random_kind(random), "api", outage_start, absence + 150), interruption],
     })

@@ -23,6 +23,9 @@ const STORIES: [Story; 10] = [
     Generator::job,
 ];
 
+/// One seed in this many has only jobs, and a short restart.
+const JOB_SEED_STEP: u64 = 16;
+
 /// Generates the scenario for the paired runs of `seed`, including its interruptions.
 pub fn interrupted_scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let mut random = Random::new(seed, Stream::Pairs);
@@ -32,7 +35,9 @@ pub fn interrupted_scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let file = json!({ "regions": regions, "settle": "17m" });
     let mut generator = Generator { random, regions, absence, file };
 
-    if regions.len() > 1 && generator.random.chance(0.2) {
+    if seed.is_multiple_of(JOB_SEED_STEP) {
+        generator.restart_between_runs();
+    } else if regions.len() > 1 && generator.random.chance(0.2) {
         generator.lost_network();
     } else {
         generator.interruption();
@@ -137,6 +142,18 @@ impl Generator {
         }
     }
 
+    /// Several jobs die at once. A short restart then comes well before some of their next runs.
+    fn restart_between_runs(&mut self) {
+        let died_at = self.absence.start + 300;
+        let restart = died_at + self.random.between(0, 120);
+        let end = restart + self.random.between(10, 30);
+        self.add_fault("control_crash", &[], restart..end);
+        for number in 0..12 {
+            self.add("monitors", job(&format!("job-{number}")));
+        }
+        self.add("faults", outage("refuse", "job-*", died_at, 1_200));
+    }
+
     fn plain_outage(&mut self, name: &str) {
         let period = self.outage_period();
         self.add_monitor(name, json!({}));
@@ -231,10 +248,14 @@ impl Generator {
 
     /// A job runs every few minutes, and may stop for a long time.
     fn job(&mut self, name: &str) {
-        self.add("monitors", json!({ "name": name, "kind": "heartbeat", "target": "backup", "interval": "5m", "heartbeat": { "grace": "1m" } }));
+        self.add("monitors", job(name));
         if self.random.chance(0.6) {
             let start = self.absence.start + self.random.between(-200, 200);
             self.add("faults", outage("refuse", name, start, self.absence.end + 900 - start));
         }
     }
+}
+
+fn job(name: &str) -> Value {
+    json!({ "name": name, "kind": "heartbeat", "target": "backup", "interval": "5m", "heartbeat": { "grace": "1m" } })
 }

@@ -41,6 +41,7 @@ mod trust;
 mod uptime;
 mod verdicts;
 
+use crate::agent::FallbackRecord;
 use crate::control::ControlPlane;
 use crate::control::database::IncidentId;
 use crate::control::note::ControlEvent;
@@ -411,7 +412,12 @@ impl ReferenceModel {
 
     /// Checks what recipients experienced against what really happened to the targets. Skipped if
     /// the scenario makes the database clock jump.
-    pub(crate) fn check_on_call_rules(&mut self, ctx: &CheckContext<'_>) {
+    pub(crate) fn check_on_call_rules(
+        &mut self,
+        ctx: &CheckContext<'_>,
+        fallback_messages: Vec<FallbackRecord>,
+    ) {
+        self.on_call.fallback_messages = fallback_messages;
         if !self.has_clock_step {
             let findings = on_call::check(ctx, &self.on_call, &self.timeliness);
             self.coverage.on_call = findings.coverage;

@@ -101,6 +101,9 @@ pub struct Acknowledgement {
     /// Whether an editor acknowledges each alert's whole group, rather than using its link.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub whole_group: bool,
+    /// Whether the recipient silences each alert's incident for the rest of the run instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub silence: bool,
 }
 
 /// A region, given as a name or as a table of settings.

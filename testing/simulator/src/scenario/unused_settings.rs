@@ -109,13 +109,14 @@ fn has_effect(world: ResolvedScenario<'_>, index: usize, fault: &Fault) -> bool 
     }
 }
 
-/// Returns `true` if the monitor is checked from a region that the fault affects.
+/// Returns `true` if the monitor is checked from a region that the fault affects. Jobs have no regions.
 fn runs_in_affected_region(
     topology: &Topology,
     effect: &FaultEffect,
     monitor: MonitorIndex,
 ) -> bool {
-    topology.monitors[monitor].regions.iter().any(|region| effect.regions.contains(region))
+    let config = &topology.monitors[monitor];
+    config.is_job() || config.regions.iter().any(|region| effect.regions.contains(region))
 }
 
 fn check_target_fault(

@@ -172,10 +172,18 @@ impl World {
             let wait = RECONNECT_BACKOFF.delay(attempt, self.reconnect_rng.rng());
             i64::try_from(wait.as_millis()).unwrap_or(i64::MAX)
         };
-        self.queue.push(self.now + wait.max(1), Event::Connect { agent, epoch });
+        let connect_at = self.now + wait.max(1);
+        process.connect_at = Some(connect_at);
+        self.queue.push(connect_at, Event::Connect { agent, epoch });
     }
 
     fn connect(&mut self, agent: AgentIndex) {
+        let Some(process) = self.agents[agent].process.as_mut() else { return };
+        // Skip an attempt that has been rescheduled.
+        if process.connect_at.take_if(|at| *at <= self.now).is_none() {
+            return;
+        }
+
         let epoch = self.agents[agent].epoch;
         self.counts.connection_attempts += 1;
         let is_partitioned = Links::partitioned_until(&self.truth, agent, self.now).is_some();

@@ -39,6 +39,11 @@ impl World {
             return;
         }
         let acknowledgement = &self.scenario.acknowledgements[index];
+        if acknowledgement.silence {
+            let silences =
+                self.control.build_silences(&self.topology, &acknowledgement.channel, self.now);
+            return self.topology.suppressions.extend(silences);
+        }
         let events = self.control.acknowledge(&self.topology, acknowledgement, self.now);
         self.record_events(events);
     }

@@ -21,6 +21,12 @@ impl World {
                     *asleep_until = (*asleep_until).max(Some(effect.end_ms));
                 }
             }
+            FaultKind::AgentEgress => {
+                for agent in effect.agents {
+                    let until = &mut self.agents[agent].fallback.unreachable_until;
+                    *until = effect.end_ms.max(*until);
+                }
+            }
             FaultKind::ControlCrash => {
                 for replica in self.affected_replicas(fault.replica) {
                     self.control.replicas[replica].crash();

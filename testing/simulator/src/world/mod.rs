@@ -278,7 +278,8 @@ impl World {
         self.reference.finish(&ctx, &unacked_batches);
         if control.is_alerting_enabled() {
             self.reference.compare_history(&ctx);
-            self.reference.check_on_call_rules(&ctx);
+            let sent = self.agents.iter().flat_map(|agent| &agent.fallback.sent);
+            self.reference.check_on_call_rules(&ctx, sent.cloned().collect());
         }
     }
 

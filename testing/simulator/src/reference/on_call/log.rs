@@ -1,5 +1,6 @@
 //! Records what recipients and targets saw during a run. Times are in milliseconds since its start.
 
+use crate::agent::FallbackRecord;
 use crate::control::EPOCH_MS;
 use crate::control::database::IncidentId;
 use crate::control::note::{ChannelMessage, ControlEvent};
@@ -80,6 +81,7 @@ pub(in crate::reference) struct OnCallLog {
     pub(super) monitors: Vec<MonitorLog>,
     /// When an agent first lost its vote, which a regional target fault can also cause.
     pub(super) first_distrust_at: Option<i64>,
+    pub(in crate::reference) fallback_messages: Vec<FallbackRecord>,
 }
 
 impl OnCallLog {
@@ -89,6 +91,7 @@ impl OnCallLog {
             acknowledgements: Vec::new(),
             monitors: vec![MonitorLog::default(); topology.monitors.len()],
             first_distrust_at: None,
+            fallback_messages: Vec::new(),
         }
     }
 

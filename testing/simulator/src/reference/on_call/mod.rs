@@ -9,14 +9,20 @@
 //! | `fresh_evidence` | Nobody is paged for a service that recovered while its alert was suppressed |
 //! | `damping` | Flap detection and `notify_after` delay alerts, but never discard them |
 //! | `check_order` | The order of the checks doesn't affect who is paged, or how soon |
-//! | `scope` | Acknowledgements and messages only cover a channel's own monitors |
+//! | `scope` | Acknowledgements, silences and messages only cover a channel's own monitors |
 //! | `rotation` | Alerts go to the channel that is on call, and follow a handover |
+//! | `grouping` | Many hosts with the same error share a few alerts |
+//! | `missing_votes` | An offline or formerly faulty agent delays an outage's alert no more than it must |
+//! | `fallback` | Agents alert exactly when the control plane is down, and name the first failure promptly |
 //! | `outage_start` | An outage's start doesn't move when a region or the control plane returns |
 
 mod check_order;
 mod damping;
+mod fallback;
 mod fresh_evidence;
+mod grouping;
 mod log;
+mod missing_votes;
 mod outage_start;
 mod rotation;
 mod scope;
@@ -26,7 +32,10 @@ mod tests;
 use super::CheckContext;
 use super::timeliness::{MAX_TRANSACTIONS, TimelinessChecker, slow_detection_limit};
 use crate::control::EPOCH_MS;
+use crate::control::incidents::uuid_to_number;
+use crate::scenario::Component;
 use crate::world::topology::{MonitorConfig, MonitorIndex};
+use crate::world::truth::FaultEffect;
 use hyperverge_control_core::notification::Labels;
 use log::Message;
 use serde::Serialize;
@@ -55,6 +64,10 @@ pub struct OnCallCoverage {
     pub group_messages: u64,
     pub interrupted_outages: u64,
     pub handovers: u64,
+    pub shared_errors: u64,
+    pub unconfirmed_outages: u64,
+    pub outages_after_distrust: u64,
+    pub fallback_agents: u64,
 }
 
 impl OnCallCoverage {
@@ -71,6 +84,10 @@ impl OnCallCoverage {
         self.group_messages += other.group_messages;
         self.interrupted_outages += other.interrupted_outages;
         self.handovers += other.handovers;
+        self.shared_errors += other.shared_errors;
+        self.unconfirmed_outages += other.unconfirmed_outages;
+        self.outages_after_distrust += other.outages_after_distrust;
+        self.fallback_agents += other.fallback_agents;
     }
 }
 
@@ -103,7 +120,11 @@ pub(super) fn check(
         scope::check_escalations(&run, target, &mut findings);
         rotation::check(&run, target, &mut findings);
         outage_start::check(&run, target, &mut findings);
+        missing_votes::check_unconfirmed_outage(&run, target, &mut findings);
+        missing_votes::check_outage_after_distrust(&run, target, &mut findings);
     }
+    grouping::check(&run, &targets, &mut findings);
+    fallback::check(&run, &targets, &mut findings);
     check_order::check_hosts(&run, &targets, &mut findings);
     scope::check_named_monitors(&run, &mut findings);
     findings
@@ -134,7 +155,13 @@ impl<'a> Run<'a> {
         let config = &self.ctx.topology.monitors[index];
         let suppressions = self.ctx.topology.suppressions.iter().filter(|suppression| {
             let names = &suppression.matchers.monitors;
-            (names.is_empty() || names.iter().any(|name| name == "*" || name == config.name()))
+            let is_in_silenced_group = suppression.incident_id.is_some_and(|id| {
+                let silenced_at = suppression.starts_at.as_millis() - EPOCH_MS;
+                scope::may_share_silence(self, config, uuid_to_number(id), silenced_at)
+            });
+            (names.is_empty()
+                || is_in_silenced_group
+                || names.iter().any(|name| name == "*" || name == config.name()))
                 && has_labels(config, &suppression.matchers.labels)
         });
         let suppressions = suppressions.map(|suppression| {
@@ -165,6 +192,11 @@ impl<'a> Run<'a> {
             && period.end <= self.ctx.now
             && !self.timeliness.overlaps_infrastructure_fault(period.start, period.end)
             && self.log.first_distrust_at.is_none_or(|at| at > period.end)
+    }
+
+    /// Returns the faults in agents, links and the control plane.
+    fn own_faults(&self) -> impl Iterator<Item = &'a FaultEffect> + Clone + use<'a> {
+        self.ctx.truth.effects.iter().filter(|effect| effect.kind.component() != Component::Target)
     }
 
     /// Returns `true` if a silence, maintenance window or dependency may suppress the monitor's
@@ -199,6 +231,14 @@ impl<'a> Run<'a> {
 }
 
 impl Target<'_> {
+    /// Returns `true` if nothing in the monitor's configuration delays or suppresses its alerts.
+    fn alerts_at_once(&self) -> bool {
+        let spec = &self.config.spec;
+        self.suppressions.is_empty()
+            && spec.depends_on.is_empty()
+            && spec.policy.notify_after.is_none()
+    }
+
     /// Returns `true` if the target was healthy before `outage` for long enough to have recovered
     /// from any earlier failure.
     fn was_healthy_before(&self, outage: &Range<i64>) -> bool {

@@ -1,7 +1,8 @@
-//! Checks that acknowledgements and messages only cover a channel's own monitors.
+//! Checks that acknowledgements, silences and messages only cover a channel's own monitors.
 
 use super::log::Acknowledgement;
 use super::{Findings, GROUP_UPDATE_MS, Run, Target, has_labels};
+use crate::control::database::IncidentId;
 use crate::scenario::to_millis;
 use crate::world::topology::MonitorConfig;
 use hyperverge_control_core::notification::route::Route;
@@ -64,6 +65,19 @@ fn find_acknowledgement<'a>(run: &Run<'a>, target: &Target<'_>) -> Option<&'a Ac
                 alert.incident == acknowledgement.incident
                     && (acknowledgement.whole_group || alert.channel == acknowledgement.channel)
             })
+    })
+}
+
+/// Returns `true` if silencing `incident` at the time `at` may cover the monitor. It never covers a
+/// later member of the group whose channels had no alert by then.
+pub(super) fn may_share_silence(
+    run: &Run<'_>,
+    monitor: &MonitorConfig,
+    incident: IncidentId,
+    at: i64,
+) -> bool {
+    run.log.messages.iter().any(|message| {
+        message.incident == incident && message.at <= at && may_reach(run, monitor, message.channel)
     })
 }
 

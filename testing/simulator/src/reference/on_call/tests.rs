@@ -2,6 +2,7 @@
 
 use super::log::{Acknowledgement, Message, Request, ShownStart};
 use super::*;
+use crate::agent::FallbackRecord;
 use crate::control::ControlPlane;
 use crate::scenario::read;
 use crate::world::topology::Topology;
@@ -32,11 +33,9 @@ const TWO_TEAMS: &str = r#"
 
 /// Returns the violations for a scenario in which `observe` has filled the log.
 fn violations(scenario: &str, observe: impl FnOnce(&mut OnCallLog)) -> Vec<String> {
-    let header = r#"
-        regions = ["a", "b"]
-        channels = ["default", "shop", "billing", "manager"]
-    "#;
-    let scenario = read(&format!("{header}{scenario}"), "on-call").unwrap();
+    let regions = if scenario.starts_with("regions") { "" } else { r#"regions = ["a", "b"]"# };
+    let channels = r#"channels = ["default", "shop", "billing", "manager"]"#;
+    let scenario = read(&format!("{regions}\n{channels}\n{scenario}"), "on-call").unwrap();
     let topology = Topology::new(&scenario, 1);
     let truth = GroundTruth::new(&scenario, &topology);
     let control = ControlPlane::new(&topology, true);
@@ -196,4 +195,77 @@ fn moved_outage_start_is_detected() {
         move |log: &mut OnCallLog| log.monitors[0].shown_starts.push(ShownStart { at, started_at })
     };
     assert_detected(&scenario, show(330_000, 320_000), show(700_000, 650_000), "start moved");
+}
+
+#[test]
+fn separate_alerts_for_hosts_with_the_same_error_are_detected() {
+    let scenario = r#"
+        monitors = [{ name = "site", target = "https://www.site-#.example/", copies = 10, hosts = 10 }]
+        faults = [{ kind = "refuse", monitors = ["*"], at = "300s", for = "100s" }]
+    "#;
+    let send = |incidents: std::ops::Range<u64>| {
+        move |log: &mut OnCallLog| {
+            let alerts = incidents.clone().map(|incident| Message { incident, ..alert(330, 0, 0) });
+            log.messages.extend(alerts);
+        }
+    };
+    assert_detected(scenario, send(0..3), send(3..4), "got 4 alerts for 10 hosts");
+}
+
+#[test]
+fn late_alert_for_unconfirmed_outage_is_detected() {
+    let scenario = format!(
+        r#"monitors = [{API}]
+        faults = [
+            {{ kind = "agent_crash", regions = ["a"], at = "300s", for = "600s" }},
+            {{ kind = "refuse", monitors = ["api"], at = "300s", for = "600s" }},
+        ]"#
+    );
+    let correct = |log: &mut OnCallLog| {
+        let failure = Request { started_at: 310_000, ended_at: 310_050, has_failed: true };
+        log.monitors[0].requests.push(failure);
+        log.messages.push(alert(485, 0, 0));
+    };
+    assert_detected(&scenario, correct, |log| log.messages[0].at = 600_000, "unconfirmed outage");
+}
+
+#[test]
+fn outage_hidden_by_earlier_distrust_is_detected() {
+    let scenario = r#"
+        monitors = [{ name = "api", target = "https://api.example.com/", interval = "5s", timeout = "2s" }]
+        faults = [
+            { kind = "agent_dns", regions = ["a"], at = "300s", for = "10s" },
+            { kind = "refuse", monitors = ["api"], at = "320s", for = "45s" },
+        ]
+    "#;
+    let correct = |log: &mut OnCallLog| {
+        log.first_distrust_at = Some(305_000);
+        log.monitors[0].down_at.push(325_000);
+    };
+    assert_detected(scenario, correct, |log| log.monitors[0].down_at.clear(), "had been working");
+}
+
+#[test]
+fn false_missing_or_incomplete_fallback_alert_is_detected() {
+    let scenario = format!(
+        r#"regions = [{{ name = "a", fallback_after = "3m" }}]
+        monitors = [{API}]
+        faults = [
+            {{ kind = "control_crash", at = "300s", for = "600s" }},
+            {{ kind = "refuse", monitors = ["api"], at = "520s", for = "300s" }},
+        ]"#
+    );
+    let record = |at_secs: i64, text: &str| FallbackRecord {
+        at_ms: at_secs * 1_000,
+        agent: "a-1".to_owned(),
+        kind: "opened".to_owned(),
+        text: text.to_owned(),
+    };
+    let correct = |log: &mut OnCallLog| {
+        log.fallback_messages.extend([record(495, "no failures"), record(620, "api is failing")]);
+    };
+    let invent = |log: &mut OnCallLog| log.fallback_messages.push(record(1_000, ""));
+    assert_detected(&scenario, correct, invent, "the control plane was working");
+    assert_detected(&scenario, correct, |log| log.fallback_messages.clear(), "sent no fallback");
+    assert_detected(&scenario, correct, |log| log.fallback_messages.truncate(1), "not name api");
 }

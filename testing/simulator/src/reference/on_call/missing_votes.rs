@@ -1,0 +1,87 @@
+//! Checks that an offline or formerly faulty agent delays an outage's alert no more than it must.
+
+use super::{Findings, Run, SLACK_MS, Target};
+use crate::reference::timeliness::slow_detection_limit;
+use crate::reference::trust::causes_false_failures;
+use crate::scenario::FaultKind;
+use hyperverge_control_core::incident::UNCONFIRMED_AFTER;
+
+/// Checks that the wait for an unconfirmed outage overlaps the wait for the missing region's results
+/// to become stale.
+pub(super) fn check_unconfirmed_outage(
+    run: &Run<'_>,
+    target: &Target<'_>,
+    findings: &mut Findings,
+) {
+    let Some(outage) = target.only_outage() else { return };
+    let [absence] = &run.own_faults().collect::<Vec<_>>()[..] else { return };
+    let requests = &run.log.monitors[target.index].requests;
+    let Some(first_failure) = requests.iter().find(|request| request.has_failed) else { return };
+    let config = target.config;
+    let is_reporting = |region: &usize| {
+        run.ctx.topology.agents_in(*region).all(|agent| !absence.agents.contains(&agent))
+    };
+
+    let stale_at = absence.start_ms + config.thresholds.stale_after.as_millis();
+    let unconfirmed_since = first_failure.ended_at.max(absence.start_ms + config.interval);
+    let deadline = stale_at
+        .max(unconfirmed_since + UNCONFIRMED_AFTER.as_millis())
+        .max(outage.start + slow_detection_limit(config))
+        + run.delivery_delay()
+        + SLACK_MS;
+    let is_unconfirmed = matches!(absence.kind, FaultKind::AgentCrash | FaultKind::Partition)
+        && config.regions.iter().all(|region| run.ctx.topology.agents_in(*region).count() == 1)
+        && (1..config.quorum)
+            .contains(&config.regions.iter().filter(|region| is_reporting(region)).count())
+        && absence.start_ms <= outage.start
+        && deadline <= absence.end_ms.min(outage.end);
+    // Another monitor's alert could delay this one to its group's next update.
+    if !is_unconfirmed || !target.alerts_at_once() || !is_only_failing_monitor(run, target) {
+        return;
+    }
+
+    findings.coverage.unconfirmed_outages += 1;
+    let mut messages = run.log.messages.iter();
+    if !messages.any(|message| message.at <= deadline && message.monitors.contains(&target.index)) {
+        let name = config.name();
+        findings
+            .violations
+            .push(format!("{name}'s unconfirmed outage did not alert by {deadline} ms"));
+    }
+}
+
+/// Checks that an agent that works again helps to detect an outage, even though it was marked as
+/// unreliable moments ago.
+pub(super) fn check_outage_after_distrust(
+    run: &Run<'_>,
+    target: &Target<'_>,
+    findings: &mut Findings,
+) {
+    let Some(outage) = target.only_outage() else { return };
+    let [fault] = &run.own_faults().collect::<Vec<_>>()[..] else { return };
+    let monitors = run.ctx.topology.monitors.iter();
+    let recheck_ms = monitors.map(|config| config.interval + config.timeout).max().unwrap_or(0);
+    let deadline = outage.start + slow_detection_limit(target.config) + run.delivery_delay();
+    let follows_fault = causes_false_failures(fault.kind)
+        && fault.end_ms + recheck_ms <= outage.start
+        && run.log.first_distrust_at.is_some_and(|at| at < outage.start);
+    if !follows_fault || outage.end < deadline || !is_only_failing_monitor(run, target) {
+        return;
+    }
+
+    findings.coverage.outages_after_distrust += 1;
+    let down_at = &run.log.monitors[target.index].down_at;
+    if !down_at.iter().any(|at| (outage.start..=deadline).contains(at)) {
+        findings.violations.push(format!(
+            "{} was not down by {deadline} ms, but its agents had been working since {} ms",
+            target.config.name(),
+            fault.end_ms
+        ));
+    }
+}
+
+fn is_only_failing_monitor(run: &Run<'_>, target: &Target<'_>) -> bool {
+    let mut monitors = run.ctx.truth.effects.iter().flat_map(|effect| &effect.monitors);
+    monitors.all(|monitor| *monitor == target.index)
+        && run.ctx.topology.monitors.iter().all(|config| config.changed_at.is_none())
+}
