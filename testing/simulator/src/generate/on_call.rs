@@ -265,7 +265,6 @@ fn outage_after_agent_fault(start: i64, random: &mut Random) -> Value {
     });
     let outage_start = start + duration + random.between(0, 15);
     json!({
-        "settle": "5m",
         "regions": REGIONS[..2],
         "monitors": monitors,
         "faults": [agent_fault, outage("refuse", "api", outage_start, random.between(35, 50))],

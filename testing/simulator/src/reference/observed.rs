@@ -451,9 +451,15 @@ impl Observations {
                 peers.iter().filter(|other| other.is_comparable_with(agent_state)).collect();
             let failing_peer_count =
                 comparable_peers.iter().filter(|state| state.failures > 0).count();
+            // A peer that only became healthy after the agent's last check may have seen a recovery.
+            let undecided_peer_count = peers
+                .iter()
+                .filter(|other| other.last_conclusive_at >= agent_state.streak_started_at)
+                .filter(|other| !other.is_comparable_with(agent_state))
+                .count();
             let is_quorum = config.quorum > 1 && failing_regions >= config.quorum;
             if is_failing(agent_state)
-                && comparable_peers.len() > 2 * failing_peer_count
+                && comparable_peers.len() > 2 * failing_peer_count + undecided_peer_count
                 && !is_quorum
             {
                 isolated_failures.push(monitor);

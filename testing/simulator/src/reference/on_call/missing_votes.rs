@@ -15,17 +15,14 @@ pub(super) fn check_unconfirmed_outage(
 ) {
     let Some(outage) = target.only_outage() else { return };
     let [absence] = &run.own_faults().collect::<Vec<_>>()[..] else { return };
-    let requests = &run.log.monitors[target.index].requests;
-    let Some(first_failure) = requests.iter().find(|request| request.has_failed) else { return };
     let config = target.config;
     let is_reporting = |region: &usize| {
         run.ctx.topology.agents_in(*region).all(|agent| !absence.agents.contains(&agent))
     };
 
     let stale_at = absence.start_ms + config.thresholds.stale_after.as_millis();
-    let unconfirmed_since = first_failure.ended_at.max(absence.start_ms + config.interval);
     let deadline = stale_at
-        .max(unconfirmed_since + UNCONFIRMED_AFTER.as_millis())
+        .max(outage.start + config.interval + UNCONFIRMED_AFTER.as_millis())
         .max(outage.start + slow_detection_limit(config))
         + run.delivery_delay()
         + SLACK_MS;

@@ -221,11 +221,7 @@ fn late_alert_for_unconfirmed_outage_is_detected() {
             {{ kind = "refuse", monitors = ["api"], at = "300s", for = "600s" }},
         ]"#
     );
-    let correct = |log: &mut OnCallLog| {
-        let failure = Request { started_at: 310_000, ended_at: 310_050, has_failed: true };
-        log.monitors[0].requests.push(failure);
-        log.messages.push(alert(485, 0, 0));
-    };
+    let correct = |log: &mut OnCallLog| log.messages.push(alert(485, 0, 0));
     assert_detected(&scenario, correct, |log| log.messages[0].at = 600_000, "unconfirmed outage");
 }
 
