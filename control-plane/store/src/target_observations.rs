@@ -41,7 +41,7 @@ pub async fn latest_passed_checks(
     Ok(checks_by_monitor)
 }
 
-/// Returns the IP address at which each region last reached each monitor's target, ignoring checks
+/// Returns the IP address and port at which each region last reached each monitor's target, ignoring checks
 /// scheduled before `since`.
 pub async fn latest_addresses(
     tx: &mut Tx,

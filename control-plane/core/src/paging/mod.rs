@@ -88,7 +88,7 @@ pub use fresh_check::{
 };
 pub use group::{GroupState, StoredGroup};
 pub use job_grace::JobMaintenance;
-pub use network::network_prefix;
+pub use network::{is_proxy_address, network_prefix};
 pub use parents::{Parent, ParentState, outage_suppresses};
 pub use parts::{BatchedPlan, DeferredBatches, PlanBatch};
 pub use past_outage::PastOutage;

@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationI
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, QueuedNotification,
-    is_certificate_related,
+    is_certificate_related, is_proxy_address,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{
@@ -231,6 +231,7 @@ pub(super) async fn load_monitors(
             load_cert_fingerprints(tx, organisation_id, incidents, cutoff).await?;
         for (id, facts) in &mut facts_by_id {
             facts.addresses = addresses.remove(id).unwrap_or_default();
+            facts.addresses.retain(|address| !is_proxy_address(address, &facts.spec));
             facts.certificate = certificates.remove(id);
         }
     }

@@ -92,11 +92,11 @@ async fn monitors_are_grouped_by_shared_address_or_network() {
         let mut env = MultiRegionFixture::new(store, 2).await;
         let [a, b, c, d, e] = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
         for (monitor, address) in [
-            (a, "192.0.2.7"),
-            (b, "192.0.2.7"),
-            (c, "2001:db8:1:2::3"),
-            (d, "2001:db8:1:9::4"),
-            (e, "198.51.100.1"),
+            (a, "192.0.2.7:443"),
+            (b, "192.0.2.7:443"),
+            (c, "[2001:db8:1:2::3]:443"),
+            (d, "[2001:db8:1:9::4]:443"),
+            (e, "198.51.100.1:443"),
         ] {
             store_results(&env, monitor, address, None).await;
         }
@@ -108,11 +108,26 @@ async fn monitors_are_grouped_by_shared_address_or_network() {
         tx.commit().await.unwrap();
         env.run_correlator().await;
         let expected = [
-            "2 monitors at IP address 192.0.2.7",
+            "2 monitors at IP address 192.0.2.7:443",
             "2 monitors in the network 2001:db8:1::/48",
             "e",
         ];
         assert_eq!(notification_titles(&env).await, expected);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn shared_proxy_is_not_a_common_cause() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        let ids = add_monitors(&env, ["a", "b"]).await;
+        for monitor in ids {
+            store_results(&env, monitor, "10.0.0.1:3128", None).await;
+        }
+        env.set_failing_regions(&ids, &[0, 1]).await;
+        env.run_correlator().await;
+        assert_eq!(notification_titles(&env).await, ["a", "b"]);
     })
     .await;
 }

@@ -116,13 +116,13 @@ async fn partial_recovery_after_monitor_edit_defers_notification() {
 async fn update_of_a_large_group_names_its_latest_member() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 1).await;
-        let mut ids = Vec::new();
-        for number in 0..MAX_NOTICE_MEMBERS + 4 {
-            ids.push(env.create_monitor(&format!("m{number}"), "edge.example", json!({})).await);
-        }
-        let straggler = env.create_monitor("straggler", "edge.example", json!({})).await;
-        for batch in [&ids[..2], &ids[2..], &[straggler]] {
-            env.set_failing_regions(batch, &[0]).await;
+        let mut names = Vec::from_iter((0..MAX_NOTICE_MEMBERS + 4).map(|n| format!("m{n}")));
+        for batch in [names.split_off(MAX_NOTICE_MEMBERS + 2), names, vec!["straggler".into()]] {
+            let mut ids = Vec::new();
+            for name in batch {
+                ids.push(env.create_monitor(&name, "edge.example", json!({})).await);
+            }
+            env.set_failing_regions(&ids, &[0]).await;
             env.run_correlator().await;
         }
         env.advance_one_minute().await;
