@@ -70,7 +70,7 @@ impl Wording<'_> {
         let total = count_monitors(*monitor_count);
         let mut sentences = vec![match failing.len() {
             0 if *monitor_count == 0 => {
-                "This agent has no monitors to report to this channel.".to_owned()
+                "This agent has no monitors to report to this channel. Silenced monitors are not reported.".to_owned()
             }
             0 => format!("No monitors are failing from {region} ({total} checked)."),
             count => format!(

@@ -59,8 +59,10 @@ pub(super) fn evaluate_with_override(
     let keeps_state = keeps_state_after_edit(snapshot, &evaluation, now);
     let mut new_state =
         if keeps_state { state.clone() } else { next_state(snapshot, &evaluation, now) };
-    let input =
-        Input { settle_skipped_by, ..planner_input(snapshot, &new_state, evaluation, group_wait) };
+    let input = Input {
+        settle_skipped_by,
+        ..planner_input(snapshot, &new_state, evaluation, group_wait, now)
+    };
     if is_catching_up(snapshot, &input.evaluation, now) {
         // Return the input anyway, so that a new failure can still trigger a confirmation.
         return MonitorChanges { input: Some(input), ..changes };
@@ -115,6 +117,7 @@ fn planner_input(
     new_state: &MonitorState,
     evaluation: Evaluation,
     group_wait: TimeDelta,
+    now: Timestamp,
 ) -> Input {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
     // Require both the new and the previous verdict to be unknown. A new verdict's start time may
@@ -135,7 +138,7 @@ fn planner_input(
 
     Input {
         unknown_since: is_still_unknown
-            .then(|| wait_started_at(snapshot, &evaluation, new_state.since))
+            .then(|| wait_started_at(snapshot, &evaluation, new_state.since, now))
             .flatten(),
         open_incident: incident.clone(),
         transitions: new_state.turns.clone(),

@@ -1,9 +1,13 @@
 //! Decides from when an unknown verdict counts towards an alert.
 
 use super::MonitorSnapshot;
-use crate::correlation::{AGENT_OFFLINE, Evaluation, RegionState, RegionView};
+use crate::correlation::{
+    AGENT_OFFLINE, Evaluation, MonitorRegion, RegionState, RegionView, Thresholds, last_observation,
+};
 use crate::incident::UNCONFIRMED_AFTER;
 use crate::time::{TimeDelta, Timestamp};
+use crate::vantage::IgnoredFailure;
+use hyperverge_protocol::monitor::MonitorSpec;
 
 /// How long the missing regions get to reconnect once results can arrive again. Without this, a
 /// region that is permanently blocked could alert just by reconnecting first.
@@ -12,11 +16,13 @@ const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
 /// Returns when the wait for an alert started, given that the verdict became unknown at `since`.
 ///
 /// Missing data only counts while it could have been received. A failure that the missing regions
-/// can't confirm is measured in check times instead, as it is in the verdict history.
+/// can't confirm is measured in check times instead, as it is in the verdict history. It needs no
+/// wait if an unreliable agent confirms it.
 pub(super) fn wait_started_at(
     snapshot: &MonitorSnapshot,
     evaluation: &Evaluation,
     since: Timestamp,
+    now: Timestamp,
 ) -> Option<Timestamp> {
     let MonitorSnapshot { monitor, results_delayed_until, .. } = snapshot;
     let Some(failing_since) = evaluation.first_down_at() else {
@@ -29,6 +35,12 @@ pub(super) fn wait_started_at(
     // A failure that has already ended is left to the history.
     if evaluation.last_failed_at.is_none() && !evaluation.is_failure_rate() {
         return None;
+    }
+
+    let mut ignored_failures =
+        monitor.regions.iter().filter_map(|region| ignored_failure(region, &monitor.spec, now));
+    if ignored_failures.any(|failure| failure.confirms(evaluation, &monitor.spec)) {
+        return Some(failing_since - UNCONFIRMED_AFTER);
     }
 
     let first_missed_check = |view: &RegionView| {
@@ -49,4 +61,19 @@ pub(super) fn wait_started_at(
     let earliest_start =
         results_delayed_until.map(|until| until + RECONNECT_GRACE_PERIOD - UNCONFIRMED_AFTER);
     Some(monitor.results_missing_since(earliest_start.map_or(started_at, |at| at.max(started_at))))
+}
+
+/// Returns the region's latest check, if it failed and its agent is distrusted.
+fn ignored_failure(
+    region: &MonitorRegion,
+    spec: &MonitorSpec,
+    now: Timestamp,
+) -> Option<IgnoredFailure> {
+    region.assignment.as_ref().filter(|assignment| assignment.distrusted)?;
+    let observation = last_observation(region, Thresholds::from_spec(spec).stale_after, now)?;
+    Some(IgnoredFailure {
+        at: observation.at,
+        failing_since: observation.failing_since?,
+        reason: region.row.as_ref()?.reason.clone(),
+    })
 }

@@ -311,7 +311,8 @@ pub(super) fn still_failing_regions(evaluation: &Evaluation) -> Vec<String> {
 /// Describes why a region has no data, if `reason` is one of the control plane's own reason codes.
 fn describe_no_data_reason(reason: &str) -> Option<&'static str> {
     Some(match reason {
-        "silent" => "no agent online",
+        // The agent may be online again, and still be uploading its results.
+        "silent" => "no recent results",
         "unassigned" => "no agent can run this check",
         "pending" => "no result yet",
         "missed" | "missed_overload" | "missed_suspend" | "missed_stopped" => {

@@ -170,14 +170,23 @@ pub fn compute_history(
     let mut states = region::TransitionsByRegion::new();
     let mut undecided_streaks = Vec::new();
     let mut failures_by_region = Vec::new();
+    let mut ignored_failures = Vec::new();
     for (region_id, checks) in checks {
         let region = region::compute_states(&history, region_id, checks, initial_verdict, window);
         states.insert(region_id, region.transitions);
         failures_by_region.push(region.failure_times);
+        ignored_failures.extend(region.ignored_failures);
         undecided_streaks.extend(region.undecided_since);
     }
 
-    let mut verdicts = sweep::compute_verdicts(&history, &states, &rates, stored_verdicts, window);
+    let mut verdicts = sweep::compute_verdicts(
+        &history,
+        &states,
+        &ignored_failures,
+        &rates,
+        stored_verdicts,
+        window,
+    );
     for outage in &mut verdicts.outages {
         outage.last_failed_at = outages::last_quorum_failure(outage, &failures_by_region);
         let end = outage.ended_at.unwrap_or(Timestamp::MAX);

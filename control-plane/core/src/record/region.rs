@@ -12,6 +12,7 @@ use crate::correlation::{
 use crate::history::{History, RegionAbility, Revision};
 use crate::ids::RegionId;
 use crate::time::{TimeDelta, Timestamp};
+use crate::vantage::IgnoredFailure;
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
@@ -124,6 +125,8 @@ pub(super) struct RegionStates {
     pub(super) undecided_since: Option<Timestamp>,
     /// The start times of the failed checks that count, in chronological order.
     pub(super) failure_times: Vec<Timestamp>,
+    /// The failed checks that don't count, because their agent was unreliable.
+    pub(super) ignored_failures: Vec<IgnoredFailure>,
 }
 
 /// Computes a region's states. `initial_verdict` is the verdict before the first check.
@@ -149,11 +152,18 @@ pub(super) fn compute_states(
 
     let mut failing_since = None;
     let mut failure_times = Vec::new();
+    let mut ignored_failures = Vec::new();
+    let mut agent_failing_since = None;
     for (revision_number, mut check) in checks {
         let at = check.started_at;
-        if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
-            (check.outcome, check.reason) =
-                (Outcome::Unsupported, Some(DISTRUSTED_FAILURE_REASON.to_owned()));
+        agent_failing_since =
+            (check.outcome == Outcome::Fail).then(|| agent_failing_since.unwrap_or(at));
+        if let Some(failing_since) = agent_failing_since
+            && history.is_region_distrusted(region_id, at)
+        {
+            check.outcome = Outcome::Unsupported;
+            let reason = check.reason.replace(DISTRUSTED_FAILURE_REASON.to_owned());
+            ignored_failures.push(IgnoredFailure { at, failing_since, reason });
         }
         if let Some(revision) = effective_revision(history, region_id, revision_number, at) {
             failing_since = (check.outcome == Outcome::Fail).then(|| failing_since.unwrap_or(at));
@@ -170,7 +180,12 @@ pub(super) fn compute_states(
     } else {
         failing_since.filter(|_| timeline.last_check.is_some())
     };
-    RegionStates { transitions: timeline.transitions, undecided_since, failure_times }
+    RegionStates {
+        transitions: timeline.transitions,
+        undecided_since,
+        failure_times,
+        ignored_failures,
+    }
 }
 
 /// Returns the revision against which to evaluate a check that ran with `revision_number`.

@@ -12,12 +12,14 @@ use crate::correlation::{
 use crate::history::{History, PastRegion};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
+use crate::vantage::IgnoredFailure;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
 
 pub(super) fn compute_verdicts(
     history: &History,
     states: &TransitionsByRegion,
+    ignored_failures: &[IgnoredFailure],
     rates: &FailureRateTimeline,
     stored_verdicts: &[VerdictChange],
     window: &Window,
@@ -36,7 +38,8 @@ pub(super) fn compute_verdicts(
         Step { at, spec, evaluation }
     });
     let mut steps: Vec<Step<'_>> = steps.collect();
-    let unconfirmed_from = mark_lasting_failures(&mut steps, stored_verdicts, window);
+    let unconfirmed_from =
+        mark_lasting_failures(&mut steps, ignored_failures, stored_verdicts, window);
 
     let trust_reviews = TrustReview::plan(&steps, history, window);
 

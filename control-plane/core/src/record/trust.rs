@@ -131,12 +131,7 @@ impl TrustReview {
                 && let Some(period) = periods.last_mut()
                 && period.until == Some(range.end)
             {
-                let end = if plan.to_trust.contains(&self.agent_id) {
-                    shared_outage_start.unwrap_or_else(|| input.fault_end(&self.agent_id, at))
-                } else {
-                    at
-                };
-                period.until = Some(end.min(range.end));
+                period.until = Some(shared_outage_start.unwrap_or(at).min(range.end));
             }
             for agent in &mut input.agents {
                 agent.distrusted_at.take_if(|_| plan.to_trust.contains(&agent.id));

@@ -11,6 +11,7 @@ use crate::ids::RegionId;
 use crate::incident::UNCONFIRMED_AFTER;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
+use crate::vantage::IgnoredFailure;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Minimum delay between recomputations of an ongoing unconfirmed failure. Polling is needed
@@ -48,6 +49,11 @@ impl Step<'_> {
         })
     }
 
+    fn is_confirmed_by(&self, failure: &IgnoredFailure) -> bool {
+        let state = self.evaluation.as_ref().zip(self.spec);
+        state.is_some_and(|(evaluation, spec)| failure.confirms(evaluation, spec))
+    }
+
     fn is_unconfirmed(&self) -> bool {
         self.evaluation.as_ref().is_some_and(|evaluation| {
             let without_data = evaluation.regions_in(RegionState::Unknown).count();
@@ -72,12 +78,14 @@ impl Step<'_> {
     }
 }
 
-/// Changes the verdict of every lasting unconfirmed failure in `steps` to down.
+/// Changes the verdict of every unconfirmed failure in `steps` to down, if it is lasting or one of
+/// the `ignored_failures` confirms it.
 ///
 /// If an unconfirmed failure continues beyond the window, returns the time from which the history
 /// must be computed again.
 pub(super) fn mark_lasting_failures(
     steps: &mut [Step<'_>],
+    ignored_failures: &[IgnoredFailure],
     stored_verdicts: &[VerdictChange],
     window: &Window,
 ) -> Option<Timestamp> {
@@ -102,7 +110,11 @@ pub(super) fn mark_lasting_failures(
         let continues_outage = was_counted || run[0].distrusts_any(&quorum_regions);
         // An ongoing failure counts only after its own alert, so that its SLOs don't alert as well.
         let awaits_alert = end >= window.complete_through && end < run[0].alerted_by();
-        let is_outage = continues_outage || (end - start >= UNCONFIRMED_AFTER && !awaits_alert);
+        let mut concurrent_failures =
+            ignored_failures.iter().filter(|failure| (start..end).contains(&failure.at));
+        let is_convincing = end - start >= UNCONFIRMED_AFTER
+            || concurrent_failures.any(|failure| run[0].is_confirmed_by(failure));
+        let is_outage = continues_outage || (is_convincing && !awaits_alert);
 
         if start < range.end && range.end <= end {
             let is_settled = is_outage && range.end - start >= SETTLED_AFTER;

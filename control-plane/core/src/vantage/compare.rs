@@ -18,8 +18,6 @@ pub(super) struct ComparedResult<'a> {
     /// only checks made since the failure started count.
     has_peer_evidence: bool,
     pub(super) is_contradicted: bool,
-    /// Whether enough other agents see the same failure to form a quorum with this agent.
-    reaches_quorum: bool,
 }
 
 /// Another agent's observation of the same target, and whether that agent is trusted.
@@ -55,7 +53,6 @@ impl<'a> ComparedResult<'a> {
             is_contradicted: observation.failing_since.is_some()
                 && most_peers_are_healthy
                 && !reaches_quorum,
-            reaches_quorum,
         }
     }
 
@@ -227,27 +224,6 @@ impl<'a> FleetComparison<'a> {
             (total + 1, failing + usize::from(observation.failing_since.is_some()))
         });
         failing * 2 <= total
-    }
-
-    /// Returns from when a recovered agent's failures should count, if it has passed a check since
-    /// `distrusted_at` and is part of a new outage's quorum. That is the start of the outage, unless
-    /// some of the agent's own failures ended later.
-    pub(super) fn fault_end_for_outage(
-        &self,
-        agent: &str,
-        distrusted_at: Timestamp,
-    ) -> Option<Timestamp> {
-        let results = self.results_by_agent.get(agent)?.0.iter();
-        let newer_results = results.filter(|result| result.observation.observed_at > distrusted_at);
-        let outage_start = newer_results
-            .clone()
-            .filter(|result| result.reaches_quorum)
-            .filter_map(|result| result.observation.failing_since)
-            .filter(|since| *since > distrusted_at)
-            .min()?;
-        let last_recovery =
-            newer_results.filter_map(|result| result.observation.healthy_since).max()?;
-        Some(outage_start.max(last_recovery))
     }
 
     /// Returns `true` if the agent's observations since `distrusted_at` show that it is working

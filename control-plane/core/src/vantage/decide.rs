@@ -237,10 +237,8 @@ pub struct TrustChanges {
     pub affected_monitors: BTreeSet<MonitorId>,
     /// The [disputed monitors](FleetSnapshot::disputed_monitors), if an agent loses trust.
     pub disputed_monitors: Vec<MonitorId>,
-    /// From when the results of each agent that is trusted again count, keyed by agent ID.
-    pub fault_ends: BTreeMap<String, Timestamp>,
-    /// The same times, keyed by the monitor and region IDs that are assigned to those agents.
-    recovered_agent_assignments: BTreeMap<(MonitorId, RegionId), Timestamp>,
+    /// The monitor and region IDs assigned to agents that are trusted again.
+    recovered_agent_assignments: BTreeSet<(MonitorId, RegionId)>,
     /// Agent and region names, keyed by ID.
     names: BTreeMap<String, String>,
 }
@@ -272,14 +270,17 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
         !other_incidents.iter().any(|(kind, id, _)| (*kind, id) == (fault.subject, &fault.id))
     });
 
-    let fault_ends: BTreeMap<String, Timestamp> =
-        plan.to_trust.iter().map(|id| (id.clone(), input.fault_end(id, now))).collect();
-    let recovered_agent_assignments = fleet.assignments.iter().filter_map(|entry| {
-        Some(((entry.monitor_id, entry.region_id), *fault_ends.get(&entry.agent_id)?))
-    });
-    let affected_assignments = fleet.assignments.iter().filter(|entry| {
-        fault_ends.contains_key(&entry.agent_id) || plan.to_distrust.contains(&entry.agent_id)
-    });
+    let assignment_keys = |agents: &[String]| -> BTreeSet<(MonitorId, RegionId)> {
+        let assignments = fleet.assignments.iter().filter(|entry| agents.contains(&entry.agent_id));
+        assignments.map(|entry| (entry.monitor_id, entry.region_id)).collect()
+    };
+    let recovered_agent_assignments = assignment_keys(&plan.to_trust);
+    let affected_monitors = recovered_agent_assignments
+        .iter()
+        .copied()
+        .chain(assignment_keys(&plan.to_distrust))
+        .map(|(id, _)| id)
+        .collect();
 
     let regions = fleet.regions.iter().map(|(id, name)| (id.to_string(), name.clone()));
     let agents = fleet.agents.iter().map(|agent| (agent.id.clone(), agent.host_name.clone()));
@@ -290,11 +291,10 @@ pub fn evaluate_trust(fleet: &FleetSnapshot, now: Timestamp) -> TrustChanges {
         } else {
             fleet.disputed_monitors(now)
         },
-        affected_monitors: affected_assignments.map(|entry| entry.monitor_id).collect(),
-        recovered_agent_assignments: recovered_agent_assignments.collect(),
-        fault_ends,
         input,
         plan,
+        affected_monitors,
+        recovered_agent_assignments,
     }
 }
 
@@ -306,24 +306,23 @@ impl TrustChanges {
 
     /// Returns the monitors assigned to agents that are trusted again.
     pub fn monitors_of_recovered_agents(&self) -> BTreeSet<MonitorId> {
-        self.recovered_agent_assignments.keys().map(|(monitor_id, _)| *monitor_id).collect()
+        self.recovered_agent_assignments.iter().map(|(monitor_id, _)| *monitor_id).collect()
     }
 
     /// Returns the reset state for a region whose faulty agent has recovered, or `None` if no reset
     /// is needed.
     ///
     /// Results from while the agent was faulty are discarded, so that the next check determines the
-    /// state. Failures that started after the fault are kept.
+    /// state.
     pub fn reset_region_state(
         &self,
         key: (MonitorId, RegionId),
         row: &StateRow,
+        now: Timestamp,
     ) -> Option<StateRow> {
-        let fault_end = *self.recovered_agent_assignments.get(&key)?;
         let is_steady = row.state == RegionState::Up && row.failures == 0;
-        let failed_afterwards = row.failures > 0 && row.streak_started_at >= Some(fault_end);
-        (!is_steady && !failed_afterwards)
-            .then(|| row.clone().reset_after_distrust(Some(fault_end)))
+        let needs_reset = self.recovered_agent_assignments.contains(&key) && !is_steady;
+        needs_reset.then(|| row.clone().reset_after_distrust(Some(now)))
     }
 
     /// Returns the `Condition` that opens an incident for a faulty agent or region.

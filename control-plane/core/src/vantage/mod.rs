@@ -32,12 +32,12 @@
 //! first.
 //!
 //! An agent is trusted again once at most a quarter of its subsequent observations are failures
-//! that no other agent sees and that don't predate the fault. That takes at least
-//! [`MIN_DISTRUST_DURATION`], unless the agent is part of a new outage's quorum.
+//! that no other agent sees and that don't predate the fault.
 
 mod compare;
 mod decide;
 mod evidence;
+mod ignored;
 mod incidents;
 
 use crate::correlation::LastObservation;
@@ -53,6 +53,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use decide::{
     AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, TrustChanges, evaluate_trust,
 };
+pub(crate) use ignored::IgnoredFailure;
 pub use incidents::{distrusted_condition, trusted_condition};
 
 /// Maximum age of the check results used to detect that an agent has suddenly become faulty.
@@ -67,7 +68,7 @@ pub const CONFIRMATION_GRACE: TimeDelta = TimeDelta::from_secs(2);
 /// Time needed to request checks from other agents and receive the results, excluding the checks
 /// themselves.
 const DELIVERY_OVERHEAD: TimeDelta = TimeDelta::from_secs(5);
-/// Minimum time for which a faulty agent's results are ignored, unless that would hide an outage.
+/// Minimum time for which a faulty agent's results are ignored.
 pub const MIN_DISTRUST_DURATION: TimeDelta = TimeDelta::from_mins(1);
 
 /// The data used to compare an organisation's agents.
@@ -115,18 +116,10 @@ impl TrustInput {
             .map_or(now, |start| recovery_times.fold(start, Timestamp::max).min(now))
     }
 
-    /// Returns from when the results of an agent that is trusted again at `now` count. An outage that
-    /// the agent has just seen with others keeps its real start.
-    pub(crate) fn fault_end(&self, agent_id: &str, now: Timestamp) -> Timestamp {
-        self.distrusted_at(agent_id)
-            .and_then(|since| self.compare(now).fault_end_for_outage(agent_id, since))
-            .map_or(now, |end| end.min(now))
-    }
-
     /// Returns when the other agents began to fail too, if that is why a distrusted agent's results
     /// match theirs again. Its failures count from then, so that the outage keeps its real start.
     pub(crate) fn shared_outage_start(&self, agent_id: &str, now: Timestamp) -> Option<Timestamp> {
-        let distrusted_at = self.distrusted_at(agent_id)?;
+        let distrusted_at = self.agents.iter().find(|agent| agent.id == agent_id)?.distrusted_at?;
         let observations = self.targets.iter().flat_map(|target| &target.observations);
         let (own, others): (Vec<_>, Vec<_>) =
             observations.partition(|observation| observation.agent == agent_id);
@@ -138,10 +131,6 @@ impl TrustInput {
 
         let failure_starts = others.iter().filter_map(|observation| observation.failing_since);
         failure_starts.filter(|since| *since > distrusted_at).min()
-    }
-
-    fn distrusted_at(&self, agent_id: &str) -> Option<Timestamp> {
-        self.agents.iter().find(|agent| agent.id == agent_id)?.distrusted_at
     }
 
     fn compare(&self, now: Timestamp) -> FleetComparison<'_> {
@@ -324,9 +313,7 @@ pub fn plan_trust(input: &TrustInput, now: Timestamp) -> TrustPlan {
     let updated_comparison = LazyCell::new(|| FleetComparison::new(input, &trusted_agents, now));
     for agent in &input.agents {
         let Some(distrusted_at) = agent.distrusted_at else { continue };
-        let may_end = now - distrusted_at >= MIN_DISTRUST_DURATION
-            || updated_comparison.fault_end_for_outage(&agent.id, distrusted_at).is_some();
-        if may_end
+        if now - distrusted_at >= MIN_DISTRUST_DURATION
             && (!agent.has_assignments
                 || updated_comparison.has_recovered(&agent.id, distrusted_at))
         {

@@ -429,7 +429,7 @@ fn recovery_requires_success_from_failed_region() {
     let resolution =
         plan(&incident_input(Some(outage), region_offline), ts(300_000)).change.unwrap();
     let expected = "shop is no longer reported as failing after 4m 58s: region-0 has no data \
-                (no agent online). Last error: connection refused";
+                (no recent results). Last error: connection refused";
     assert_eq!((resolution.kind(), &*resolution.summary), (EventKind::Resolved, expected));
 }
 

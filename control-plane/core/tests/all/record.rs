@@ -34,8 +34,8 @@ fn revision(number: i64, second: i64, overrides: &Value) -> Revision {
 
 /// Builds a history from one pattern per region, and a list of `(second, changed fields)` edits.
 ///
-/// A pattern has one character per second: `.` for a success, `x` for a failure, `s` for a slow
-/// check, `p` for a check forbidden by the host and a space for no check.
+/// A pattern has one character per second: `.` for a success, `x` for a failure, `t` for a timeout,
+/// `s` for a slow check, `p` for a check forbidden by the host and a space for no check.
 pub(crate) fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
     let later_revisions =
@@ -76,6 +76,7 @@ pub(crate) fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History
             let (outcome, reason) = match symbol {
                 '.' => (Outcome::Ok, None),
                 's' => (Outcome::Degraded, Some("latency".to_owned())),
+                't' => (Outcome::Fail, Some("timeout_connect".to_owned())),
                 'p' => (Outcome::Policy, Some("policy_address".to_owned())),
                 _ => (Outcome::Fail, Some("status".to_owned())),
             };
@@ -218,6 +219,24 @@ fn history_excludes_agent_only_while_revoked_or_faulty() {
         format_verdicts(&compute_full_history(faulty_agent_history, 10).changes, 10),
         "..xx?????."
     );
+}
+
+#[test]
+fn faulty_agent_confirms_short_outage_only_with_the_same_new_error() {
+    let has_outage = |faulty: &str, trusted: &str| {
+        let mut history = build_history(&[faulty, trusted], &[]);
+        let agent_id = "agent-0".to_owned();
+        history.distrust_periods.push(DistrustPeriod { agent_id, from: ts(0), until: None });
+        let changes = compute_full_history(history, 30).changes;
+        changes.iter().any(|(_, verdict)| *verdict == Some(Down))
+    };
+    let (status, timeouts) = ("....................xxxxx.....", "....................ttttt.....");
+    assert!(has_outage(status, status));
+    assert!(has_outage(timeouts, timeouts));
+    assert!(has_outage("ttttttttttttttttttttxxxxx.....", status));
+    assert!(!has_outage("ttttttttttttttttttttttttt.....", timeouts), "its own fault may continue");
+    assert!(!has_outage(timeouts, status), "another error");
+    assert!(!has_outage(status, ".....xxxxxxxxxxxxxxxxxxxx....."), "the other failure is older");
 }
 
 #[test]

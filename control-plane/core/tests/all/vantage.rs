@@ -266,20 +266,6 @@ fn one_faulty_agent_does_not_prevent_detecting_another() {
 }
 
 #[test]
-fn recovered_agent_is_trusted_early_only_for_a_shared_outage() {
-    let plan = |fails: fn(usize, usize) -> bool| {
-        let mut input = fleet_input(fails);
-        input.agents[0].distrusted_at = Some(NOW - ms(20_000));
-        plan_trust(&input, NOW).to_trust
-    };
-    assert_eq!(plan(|agent, site| agent < 2 && site == 0), ["a"]);
-    assert!(plan(|_, _| false).is_empty(), "no outage");
-    assert!(plan(|agent, site| agent == 0 && site == 0).is_empty(), "only the agent fails");
-    assert!(plan(|_, site| site == 9).is_empty(), "the outage predates the fault");
-    assert!(plan(|agent, site| agent == 0 || site == 0).is_empty(), "the agent is still faulty");
-}
-
-#[test]
 fn faulty_agent_can_recover_with_few_comparable_targets() {
     let distrusted_at = NOW - MIN_DISTRUST_DURATION;
     let mark_first_agent_faulty = |mut input: TrustInput| {

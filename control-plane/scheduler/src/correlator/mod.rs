@@ -305,7 +305,7 @@ async fn apply_trust_changes(
         locked_states = states::lock(tx, organisation_id, monitors.into_iter().collect()).await?;
     }
 
-    trust::reset_states(tx, organisation_id, trust_changes).await?;
+    trust::reset_states(tx, organisation_id, trust_changes, now).await?;
     let mut summary =
         trust::write_incidents(tx, organisation_id, trust_changes, group_wait, now).await?;
     locked_states.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));

@@ -5,13 +5,15 @@ use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::limits;
 use hyperverge_control_core::history::DistrustPeriod;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::paging::network_prefix;
+use hyperverge_control_core::paging::{is_proxy_address, network_prefix};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_core::vantage::{FleetSnapshot, TrustChanges, evaluate_trust};
+use hyperverge_control_core::vantage::{FleetSnapshot, TrustChanges, TrustPlan, evaluate_trust};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::{StoreError, Tx, agents, samples, states, target_observations};
+use hyperverge_control_store::{
+    StoreError, Tx, agents, monitors, samples, states, target_observations,
+};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -78,8 +80,16 @@ pub(crate) async fn load_networks(
     let cutoff = (now - MAX_ADDRESS_AGE).to_micros();
     let addresses =
         target_observations::latest_addresses(tx, organisation_id, monitor_ids, cutoff).await?;
+    if addresses.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+
+    let specs =
+        monitors::latest_specs(tx, organisation_id, addresses.keys().copied().collect()).await?;
     let networks = addresses.into_iter().filter_map(|(monitor_id, addresses)| {
-        Some((monitor_id, network_prefix(addresses.first()?)?))
+        let spec = specs.get(&monitor_id)?;
+        let mut addresses = addresses.iter().filter(|address| !is_proxy_address(address, spec));
+        Some((monitor_id, addresses.find_map(|address| network_prefix(address))?))
     });
     Ok(networks.collect())
 }
@@ -91,7 +101,7 @@ pub(super) async fn update_agents(
     changes: &TrustChanges,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let to_distrust = &changes.plan.to_distrust;
+    let TrustPlan { to_distrust, to_trust, .. } = &changes.plan;
     if !to_distrust.is_empty() {
         agents::mark_distrusted(tx, organisation_id, to_distrust.clone(), now).await?;
         let states =
@@ -106,8 +116,8 @@ pub(super) async fn update_agents(
             agents::insert_distrust_period(tx, organisation_id, &period).await?;
         }
     }
-    for (agent_id, fault_end) in &changes.fault_ends {
-        agents::mark_trusted(tx, organisation_id, agent_id, *fault_end).await?;
+    if !to_trust.is_empty() {
+        agents::mark_trusted(tx, organisation_id, to_trust.clone(), now).await?;
     }
     Ok(())
 }
@@ -118,6 +128,7 @@ pub(super) async fn reset_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &TrustChanges,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
     let monitors: Vec<MonitorId> = changes.monitors_of_recovered_agents().into_iter().collect();
     if monitors.is_empty() {
@@ -126,7 +137,7 @@ pub(super) async fn reset_states(
     for (monitor_id, region_id, row) in
         states::load_region_states(tx, organisation_id, monitors).await?
     {
-        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row) {
+        if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row, now) {
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }

@@ -4,8 +4,9 @@ use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_store::params;
+use hyperverge_control_store::history::MonitorSpan;
 use hyperverge_control_store::results::{self, NewResult, Origin};
+use hyperverge_control_store::{params, uptime};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -126,6 +127,39 @@ async fn duration_is_an_estimate_if_checks_are_missing_before_the_recovery() {
                 ..NewResult::default()
             };
             results::insert(&mut tx, &origin, &[failure]).await.unwrap();
+            tx.commit().await.unwrap();
+
+            report_and_correlate(&mut env, shop, &[]).await;
+            let (_, recovery) = env.outbox().await.pop().unwrap();
+            assert_eq!(recovery.kind, NoticeKind::Resolved);
+            assert_eq!(recovery.is_duration_uncertain(), is_estimate);
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn duration_is_an_estimate_if_checks_are_missing_before_the_outage() {
+    for (gap_minutes, is_estimate) in [(6, true), (1, false)] {
+        on_both_databases(async |store| {
+            let mut env = MultiRegionFixture::new(store, 3).await;
+            let shop = env.create_monitor("shop", "shop.example", json!({})).await;
+            report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
+            env.deliver_and_advance(TimeDelta::from_mins(2)).await;
+
+            let started_at = env.incident_for("shop").await.started_at;
+            let gap_start = started_at - TimeDelta::from_mins(gap_minutes);
+            let from = gap_start - TimeDelta::from_mins(10);
+            let changes = [
+                (from, Some(Verdict::Up)),
+                (gap_start, Some(Verdict::Unknown)),
+                (started_at, Some(Verdict::Down)),
+            ];
+            let organisation_id = env.organisation();
+            let mut tx = env.begin().await;
+            let until = tx.now().await.unwrap();
+            let span = MonitorSpan { organisation_id, monitor_id: shop, from, until };
+            uptime::replace(&mut tx, organisation_id, &[(span, &changes)]).await.unwrap();
             tx.commit().await.unwrap();
 
             report_and_correlate(&mut env, shop, &[]).await;

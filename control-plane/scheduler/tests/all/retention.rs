@@ -164,7 +164,7 @@ async fn retention_deletes_old_agent_trust_and_confirmation_records() {
             )
             .await
             .unwrap();
-            agents::mark_trusted(&mut tx, organisation, &agents[0], event_time).await.unwrap();
+            agents::mark_trusted(&mut tx, organisation, agents, event_time).await.unwrap();
             let monitor_id = clock::new_id();
             let region_id = clock::new_id();
             let agent_id = "it".to_owned();

@@ -166,20 +166,20 @@ pub async fn insert_distrust_period(
         .map(drop)
 }
 
-/// Marks an agent as trusted again, so that its results count from `since`.
+/// Marks the given agents as trusted again, starting at `now`.
 pub async fn mark_trusted(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    agent_id: &str,
-    since: Timestamp,
+    agent_ids: Vec<String>,
+    now: Timestamp,
 ) -> Result<(), StoreError> {
-    const UPDATE_AGENT: &str =
-        "UPDATE agents SET discredited_at = NULL WHERE organisation_id = $1 AND id = $2";
-    const UPDATE_HISTORY: &str = "UPDATE discredits SET regained_at = $3
-        WHERE organisation_id = $1 AND agent_id = $2 AND regained_at IS NULL";
+    let update_agents = crate::in_list_sql!(tx, "UPDATE agents SET discredited_at = NULL
+        WHERE organisation_id = $1 AND id ", texts "$2", "");
+    let update_history = crate::in_list_sql!(tx, "UPDATE discredits SET regained_at = $2
+        WHERE organisation_id = $1 AND regained_at IS NULL AND agent_id ", texts "$3", "");
 
-    tx.execute(UPDATE_AGENT, params![organisation_id, agent_id]).await?;
-    tx.execute(UPDATE_HISTORY, params![organisation_id, agent_id, since]).await.map(drop)
+    tx.execute(update_agents, params![organisation_id, agent_ids.clone()]).await?;
+    tx.execute(update_history, params![organisation_id, now, agent_ids]).await.map(drop)
 }
 
 /// Returns the trust state of every enrolled agent, ordered by agent ID.

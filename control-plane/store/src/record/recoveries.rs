@@ -3,7 +3,9 @@
 
 use crate::history::{MonitorSpan, group_by_monitor};
 use crate::incidents::Incident;
-use crate::{StoreError, Tx, encode_json_rows, encode_json_uuid, intents, outage_tails, params};
+use crate::{
+    StoreError, Tx, encode_json_rows, encode_json_uuid, intents, outage_tails, params, uptime,
+};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{
     DeferredNotification, MonitorFacts, QueuedNotification, StoredReason,
@@ -168,18 +170,24 @@ pub async fn find_uncertain_durations(
     let tails = outage_tails::load_provisional(tx, organisation_id, &outages).await?;
     let last_failures: BTreeMap<_, _> =
         tails.into_iter().map(|(id, tail)| ((id, Some(tail.end)), tail.start)).collect();
-    let ended_unchecked = |incident: &Incident, id: MonitorId| {
-        let last_failure = last_failures.get(&(id, incident.ended_at()));
-        last_failure.zip(monitors.get(&id)).is_some_and(|(at, monitor)| {
-            let interval = TimeDelta::from_std(monitor.spec.interval.0);
-            incident.may_have_ended_unchecked(*at, interval)
+    let earliest_start = outages.iter().map(|outage| outage.from).min().unwrap_or(now);
+    let range = earliest_start - TimeDelta::MILLISECOND..now;
+    let verdicts =
+        uptime::load_changes(tx, organisation_id, starts.keys().copied().collect(), &range).await?;
+    let has_unchecked_period = |incident: &Incident, id: MonitorId| {
+        monitors.get(&id).is_some_and(|monitor| {
+            incident.has_unchecked_period(
+                verdicts.get(&id).map_or(&[], Vec::as_slice),
+                last_failures.get(&(id, incident.ended_at())).copied(),
+                TimeDelta::from_std(monitor.spec.interval.0),
+            )
         })
     };
 
     Ok(resolved()
         .filter(|(incident, id)| {
             incident.is_duration_uncertain(watermarks[id], late_starts.get(id).copied(), now)
-                || ended_unchecked(incident, *id)
+                || has_unchecked_period(incident, *id)
         })
         .map(|(incident, _)| incident.id)
         .collect())

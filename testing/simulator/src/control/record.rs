@@ -153,8 +153,11 @@ pub(super) fn is_duration_uncertain(
             watermark(db, topology, monitor, incident.started_at..now, Timestamp::UNIX_EPOCH);
         let interval = TimeDelta::from_millis(topology.monitors[monitor].interval);
         incident.is_duration_uncertain(watermark, marks::late_from(db, monitor), now)
-            || last_failed_at(db, monitor, incident)
-                .is_some_and(|at| incident.may_have_ended_unchecked(at, interval))
+            || incident.has_unchecked_period(
+                &history::stored_verdicts(db, monitor),
+                last_failed_at(db, monitor, incident),
+                interval,
+            )
     })
 }
 

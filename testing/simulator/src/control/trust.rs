@@ -60,9 +60,8 @@ pub(super) fn update_agent_trust(
         start_period(db, topology, &changes, agent, now);
         events.push(ControlEvent::AgentDistrusted(agent));
     }
-    for (id, fault_end) in &changes.fault_ends {
-        let Some(agent) = agent_index(id) else { continue };
-        end_period(db, agent, *fault_end);
+    for agent in changes.plan.to_trust.iter().filter_map(agent_index) {
+        end_period(db, agent, now);
         db.distrusted.remove(&agent);
         events.push(ControlEvent::AgentTrusted(agent));
     }
@@ -72,7 +71,7 @@ pub(super) fn update_agent_trust(
         for region in &topology.monitors[monitor].regions {
             let key = (topology.monitors[monitor].id, topology.regions[*region].id);
             let row = db.region_states.get(&(monitor, *region));
-            if let Some(row) = row.and_then(|row| changes.reset_region_state(key, row)) {
+            if let Some(row) = row.and_then(|row| changes.reset_region_state(key, row, now)) {
                 db.region_states.put((monitor, *region), row);
             }
         }
@@ -132,11 +131,11 @@ fn start_period(
     db.distrust_periods.put((agent, from), None);
 }
 
-fn end_period(db: &mut Database, agent: AgentIndex, until: Timestamp) {
+fn end_period(db: &mut Database, agent: AgentIndex, now: Timestamp) {
     let open_period =
         db.distrust_periods.iter().find(|((other, _), until)| *other == agent && until.is_none());
     if let Some((&key, _)) = open_period {
-        db.distrust_periods.put(key, Some(until));
+        db.distrust_periods.put(key, Some(now));
     }
 }
 

@@ -264,10 +264,11 @@ fn outage_after_agent_fault(start: i64, random: &mut Random) -> Value {
         "for": seconds(duration),
     });
     let outage_start = start + duration + random.between(0, 15);
+    let kind = if random.chance(0.5) { "refuse" } else { "status" };
     json!({
         "regions": REGIONS[..2],
         "monitors": monitors,
-        "faults": [agent_fault, outage("refuse", "api", outage_start, random.between(35, 50))],
+        "faults": [agent_fault, outage(kind, "api", outage_start, random.between(35, 50))],
     })
 }
 

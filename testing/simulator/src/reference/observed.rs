@@ -250,7 +250,7 @@ impl Observations {
     }
 
     /// Discards an agent's earlier failures once it is no longer considered faulty, including those
-    /// of checks that are still running. Failures that started after its fault still count.
+    /// of checks that are still running.
     pub(super) fn on_trust_regained(&mut self, ctx: &CheckContext<'_>, agent: AgentIndex) {
         let region = ctx.topology.agents[agent].region;
         // Trust starts with the transaction that decides it, rather than when that commits.
@@ -264,7 +264,6 @@ impl Observations {
             let assignment = ctx.control.db.assignments.get(&(monitor, region));
             if assignment.is_some_and(|row| row.agent == agent)
                 && (state.is_down || state.failures > 0)
-                && (state.failures == 0 || state.streak_started_at < trusted_at)
             {
                 let slot = state.slot;
                 let last_result_at = state.last_result_at.max(trusted_at);

@@ -5,6 +5,7 @@ use crate::reference::timeliness::slow_detection_limit;
 use crate::reference::trust::causes_false_failures;
 use crate::scenario::FaultKind;
 use hyperverge_control_core::incident::UNCONFIRMED_AFTER;
+use std::ops::Range;
 
 /// Checks that the wait for an unconfirmed outage overlaps the wait for the missing region's results
 /// to become stale.
@@ -38,8 +39,7 @@ pub(super) fn check_unconfirmed_outage(
     }
 
     findings.coverage.unconfirmed_outages += 1;
-    let mut messages = run.log.messages.iter();
-    if !messages.any(|message| message.at <= deadline && message.monitors.contains(&target.index)) {
+    if !was_notified(run, target, outage.start..deadline) {
         let name = config.name();
         findings
             .violations
@@ -56,25 +56,37 @@ pub(super) fn check_outage_after_distrust(
 ) {
     let Some(outage) = target.only_outage() else { return };
     let [fault] = &run.own_faults().collect::<Vec<_>>()[..] else { return };
-    let monitors = run.ctx.topology.monitors.iter();
-    let recheck_ms = monitors.map(|config| config.interval + config.timeout).max().unwrap_or(0);
     let deadline = outage.start + slow_detection_limit(target.config) + run.delivery_delay();
+    // A timeout can't be told apart from the agent's own fault until a check has passed in between.
+    let has_timeouts = run.ctx.truth.effects.iter().any(|effect| {
+        effect.affects(target.index)
+            && !matches!(effect.kind, FaultKind::Refuse | FaultKind::ServerError)
+    });
     let follows_fault = causes_false_failures(fault.kind)
-        && fault.end_ms + recheck_ms <= outage.start
+        && fault.end_ms <= outage.start
         && run.log.first_distrust_at.is_some_and(|at| at < outage.start);
-    if !follows_fault || outage.end < deadline || !is_only_failing_monitor(run, target) {
+    if !follows_fault
+        || has_timeouts
+        || outage.end < deadline
+        || !target.alerts_at_once()
+        || !is_only_failing_monitor(run, target)
+    {
         return;
     }
 
     findings.coverage.outages_after_distrust += 1;
-    let down_at = &run.log.monitors[target.index].down_at;
-    if !down_at.iter().any(|at| (outage.start..=deadline).contains(at)) {
+    if !was_notified(run, target, outage.start..deadline) {
         findings.violations.push(format!(
-            "{} was not down by {deadline} ms, but its agents had been working since {} ms",
+            "{} did not alert by {deadline} ms, but its agents had been working since {} ms",
             target.config.name(),
             fault.end_ms
         ));
     }
+}
+
+fn was_notified(run: &Run<'_>, target: &Target<'_>, period: Range<i64>) -> bool {
+    let mut messages = run.log.messages.iter();
+    messages.any(|message| period.contains(&message.at) && message.monitors.contains(&target.index))
 }
 
 fn is_only_failing_monitor(run: &Run<'_>, target: &Target<'_>) -> bool {

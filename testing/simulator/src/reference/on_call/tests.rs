@@ -236,9 +236,9 @@ fn outage_hidden_by_earlier_distrust_is_detected() {
     "#;
     let correct = |log: &mut OnCallLog| {
         log.first_distrust_at = Some(305_000);
-        log.monitors[0].down_at.push(325_000);
+        log.messages.push(alert(330, 0, 0));
     };
-    assert_detected(scenario, correct, |log| log.monitors[0].down_at.clear(), "had been working");
+    assert_detected(scenario, correct, |log| log.messages.clear(), "had been working");
 }
 
 #[test]

@@ -1,0 +1,46 @@
+//! Decides when an unreliable agent's failure confirms an outage that a trusted region sees.
+//!
+//! The agent has no vote, so such an outage is only unconfirmed. But an agent stays distrusted for a
+//! while after its fault has ended, and an outage that both saw must not be lost for being short.
+
+use super::peer_check_timeout;
+use crate::correlation::{Evaluation, RegionState, RegionView};
+use crate::time::Timestamp;
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::Reason;
+
+/// A failed check by an agent that was distrusted at the time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct IgnoredFailure {
+    pub(crate) at: Timestamp,
+    /// When the agent's consecutive failures on this target started.
+    pub(crate) failing_since: Timestamp,
+    pub(crate) reason: Option<String>,
+}
+
+impl IgnoredFailure {
+    /// Returns `true` if a trusted region is down with the same error, and the agent's own fault is
+    /// unlikely to be the cause. Either both started failing together, or the agent was already
+    /// failing but has now received the target's own error.
+    pub(crate) fn confirms(&self, evaluation: &Evaluation, spec: &MonitorSpec) -> bool {
+        let margin = peer_check_timeout(spec);
+        let is_response = self.reason.as_deref().and_then(Reason::parse).is_some_and(is_response);
+        let is_confirmed = |region: &RegionView| {
+            let Some(since) = region.since.filter(|_| region.reason == self.reason) else {
+                return false;
+            };
+            (since - self.failing_since).abs() <= margin
+                || (is_response && (self.failing_since..=self.at).contains(&since))
+        };
+        evaluation.regions_in(RegionState::Down).any(is_confirmed)
+    }
+}
+
+/// Returns `true` if the error shows that the target's host responded.
+fn is_response(reason: Reason) -> bool {
+    use Reason::{Assertion, Body, ConnectRefused, Header, Response, Schema, Status, TlsExpired};
+    matches!(
+        reason,
+        ConnectRefused | TlsExpired | Status | Body | Header | Response | Assertion | Schema
+    )
+}
