@@ -93,6 +93,14 @@ impl PagingSnapshot {
             outage.decide(&self.suppression_history, now)
         };
         if let Some(ended_at) = incident.ended_at() {
+            // Lowering the quorum can mark a monitor as down just before its recovery arrives. The
+            // history has no such outage, because the old quorum applied while the checks failed.
+            let is_caused_by_edit = incident.details.recorded.is_none()
+                && incident.opened_at < ended_at
+                && monitor.revised_at.is_some_and(|at| (ended_at..=alert.created_at).contains(&at));
+            if is_caused_by_edit {
+                return AlertDecision::Suppress(StoredReason::ResolvedEarly);
+            }
             return match decide_past_outage(ended_at) {
                 AlertDecision::Send
                     if self.extended_maintenance(incident, ended_at.min(now)).is_some() =>

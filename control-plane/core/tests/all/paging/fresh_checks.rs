@@ -7,8 +7,8 @@ use hyperverge_control_core::correlation::{LatestResults, Verdict};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind::Opened;
 use hyperverge_control_core::paging::{
-    Candidate, MonitorFacts, PagingSnapshot, ParentState, QueuedNotification, StoredReason,
-    SuppressionHistory, SuppressionPhase,
+    AlertDecision, Candidate, MonitorFacts, PagingSnapshot, ParentState, QueuedNotification,
+    StoredReason, SuppressionHistory, SuppressionPhase,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -109,26 +109,56 @@ fn dependant_is_checked_soon_after_its_dependency_recovers() {
     assert_eq!(phase_after(30_000), SuppressionPhase::Ended(NOW));
 }
 
+fn recovered_monitor() -> MonitorFacts {
+    let spec = br#"{ "name": "shop", "target": "https://example.com/" }"#;
+    MonitorFacts {
+        spec: MonitorSpec::from_json(spec).expect("a valid monitor").into(),
+        verdict: Verdict::Up,
+        recovered_at: Some(NOW - ms(12_000)),
+        settle_until: None,
+        revised_at: None,
+        is_intermittent: false,
+        failed_at: None,
+        failing_since: None,
+        latest_results: LatestResults::default(),
+        addresses: Default::default(),
+        certificate: None,
+        latest_outcomes: Default::default(),
+        output: None,
+    }
+}
+
+#[test]
+fn edit_after_the_recovery_causes_no_alert() {
+    let decide = |edited_ms_ago| {
+        let mut incident = open_outage(NOW - ms(130_000));
+        (incident.recovered_at, incident.resolved_at) = (Some(NOW - ms(12_000)), Some(NOW));
+        let monitor =
+            MonitorFacts { revised_at: Some(NOW - ms(edited_ms_ago)), ..recovered_monitor() };
+        let snapshot = PagingSnapshot {
+            pending_notifications: vec![QueuedNotification {
+                incident_id: incident.id,
+                pending: pending_intent(1, Opened, NOW),
+                created_at: NOW - ms(11_800),
+                suppression_reason: None,
+                suppression_phase: SuppressionPhase::None,
+            }],
+            incidents: [(incident.id, incident)].into(),
+            monitors: [(MonitorId::nil(), monitor)].into(),
+            ..PagingSnapshot::default()
+        };
+        snapshot.planner_input(NOW).candidates.remove(0).decision
+    };
+    assert_eq!(decide(11_900), AlertDecision::Suppress(StoredReason::ResolvedEarly));
+    assert_eq!(decide(60_000), AlertDecision::Send, "the edit came during the outage");
+    assert_eq!(decide(5_000), AlertDecision::Send, "the alert was requested before the edit");
+}
+
 #[test]
 fn suppressed_alert_is_dropped_once_its_incident_is_settling() {
-    let spec = br#"{ "name": "shop", "target": "https://example.com/" }"#;
     let is_dropped = |settle_until, suppression_phase: SuppressionPhase| {
         let incident = open_outage(NOW - ms(130_000));
-        let monitor = MonitorFacts {
-            spec: MonitorSpec::from_json(spec).unwrap().into(),
-            verdict: Verdict::Up,
-            recovered_at: Some(NOW - ms(12_000)),
-            settle_until,
-            revised_at: None,
-            is_intermittent: false,
-            failed_at: None,
-            failing_since: None,
-            latest_results: LatestResults::default(),
-            addresses: Default::default(),
-            certificate: None,
-            latest_outcomes: Default::default(),
-            output: None,
-        };
+        let monitor = MonitorFacts { settle_until, ..recovered_monitor() };
         let window = suppression_phase.ended_at().map(|end| incident.started_at..end);
         let snapshot = PagingSnapshot {
             suppression_history: SuppressionHistory {
