@@ -203,7 +203,7 @@ fn separate_alerts_for_hosts_with_the_same_error_are_detected() {
         monitors = [{ name = "site", target = "https://www.site-#.example/", copies = 10, hosts = 10 }]
         faults = [{ kind = "refuse", monitors = ["*"], at = "300s", for = "100s" }]
     "#;
-    let send = |incidents: std::ops::Range<u64>| {
+    let send = |incidents: Range<u64>| {
         move |log: &mut OnCallLog| {
             let alerts = incidents.clone().map(|incident| Message { incident, ..alert(330, 0, 0) });
             log.messages.extend(alerts);
