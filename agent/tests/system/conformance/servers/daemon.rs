@@ -1,6 +1,7 @@
 //! Starts a server process, waits until it is ready, and kills it when the test ends.
 
 use hyperverge_ports::ReservedPort;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use std::fs::File;
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, Stdio};
@@ -51,9 +52,10 @@ impl Daemon {
 
     /// Suspends the process with SIGSTOP, so that its sockets stay open but it stops responding.
     pub(crate) fn freeze(&self) {
-        let pid = i32::try_from(self.child.id()).expect("a process id");
-        let pid = rustix::process::Pid::from_raw(pid).expect("a process id");
-        rustix::process::kill_process(pid, rustix::process::Signal::STOP).expect("stopped");
+        let pid = Pid::from_child(&self.child);
+        kill_process(pid, Signal::STOP).expect("the signal is sent");
+        // Signals are asynchronous, so the server can respond until its last thread has stopped.
+        waitid(WaitId::Pid(pid), WaitIdOptions::STOPPED).expect("the process stops");
     }
 
     /// Waits until the process has logged a line that ends with `text`.
