@@ -40,6 +40,8 @@ pub(super) struct Summary<'a> {
     pub(super) unconfirmed: BTreeSet<Uuid>,
     /// Monitors whose latest check failed, but that are still waiting for another result.
     pub(super) pending_count: usize,
+    /// Monitors that are left out because they are silenced or in maintenance.
+    pub(super) suppressed_count: usize,
 }
 
 #[derive(Debug, Default)]
@@ -96,12 +98,19 @@ impl Monitors {
     }
 
     pub(super) fn summarise(&self, channel_id: &str, control_ms: i64) -> Summary<'_> {
-        let is_reported = |group: &&FallbackMonitors| {
-            group.channel_ids.iter().any(|id| id == channel_id) && !is_suppressed(group, control_ms)
-        };
-        let groups = self.groups.iter().filter(is_reported);
-        let monitor_count = groups.map(|group| monitor_ids(group).len()).sum();
-        let mut summary = Summary { monitor_count, ..Summary::default() };
+        let is_routed =
+            |group: &&FallbackMonitors| group.channel_ids.iter().any(|id| id == channel_id);
+        let is_reported =
+            |group: &&FallbackMonitors| is_routed(group) && !is_suppressed(group, control_ms);
+
+        let mut summary = Summary::default();
+        for group in self.groups.iter().filter(is_routed) {
+            if is_suppressed(group, control_ms) {
+                summary.suppressed_count += monitor_ids(group).len();
+            } else {
+                summary.monitor_count += monitor_ids(group).len();
+            }
+        }
 
         for (id, failure) in &self.failures {
             let group = self.group_indices.get(id).map(|index| &self.groups[*index]);

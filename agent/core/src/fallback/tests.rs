@@ -218,6 +218,28 @@ fn secondary_agent_only_alerts_about_a_failure_after_maintenance() {
 }
 
 #[test]
+fn alert_counts_the_suppressed_monitors_that_it_omits() {
+    let mut plan = plan(3);
+    let mut silenced = plan.monitors[0].clone();
+    silenced.monitor_ids = [3_u128, 4].into_iter().flat_map(u128::to_be_bytes).collect();
+    silenced.suppressions = vec![Period { start_ms: 0, end_ms: 300_000 }];
+    let unrouted = FallbackMonitors {
+        monitor_ids: 5_u128.to_be_bytes().into_iter().collect(),
+        channel_ids: vec!["other".to_owned()],
+        ..silenced.clone()
+    };
+    plan.monitors.extend([silenced, unrouted]);
+
+    let mut agent = Agent::new(plan);
+    agent.check(0, Outcome::Fail, 2);
+    agent.check(3, Outcome::Fail, 2);
+    assert_eq!(agent.run(195), "opened");
+    let text = &agent.attempts[0].text;
+    assert!(text.starts_with("1 of 3 monitors is failing"), "{text}");
+    assert!(text.contains("Not included: 2 monitors silenced or in maintenance."), "{text}");
+}
+
+#[test]
 fn ten_thousand_failures_fit_into_one_message() {
     let mut agent = Agent::new(plan(10_000));
     (0..10_000).for_each(|monitor| agent.check(monitor, Outcome::Fail, 2));

@@ -66,11 +66,11 @@ impl Wording<'_> {
 
     fn describe_outage(&self) -> Vec<String> {
         let region = &self.plan.region;
-        let Summary { monitor_count, failing, pending_count, .. } = self.summary;
+        let Summary { monitor_count, failing, pending_count, suppressed_count, .. } = self.summary;
         let total = count_monitors(*monitor_count);
         let mut sentences = vec![match failing.len() {
             0 if *monitor_count == 0 => {
-                "This agent has no monitors to report to this channel. Silenced monitors are not reported.".to_owned()
+                "This agent has no monitors to report to this channel.".to_owned()
             }
             0 => format!("No monitors are failing from {region} ({total} checked)."),
             count => format!(
@@ -82,6 +82,12 @@ impl Wording<'_> {
 
         if *pending_count > 0 {
             sentences.push(format!("{} just started to fail.", count_monitors(*pending_count)));
+        }
+        if *suppressed_count > 0 {
+            sentences.push(format!(
+                "Not included: {} silenced or in maintenance.",
+                count_monitors(*suppressed_count)
+            ));
         }
         sentences.extend(self.expires_ms.map(|expires_ms| {
             format!("Checks stop at {} unless HyperVerge is back by then.", self.time(expires_ms))
