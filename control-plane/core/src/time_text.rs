@@ -66,6 +66,12 @@ pub fn format_elapsed(duration: TimeDelta) -> String {
     formatted.join(" ")
 }
 
+/// Formats an outage's duration, such as `12m 5s`, or `about 12m 5s` for an estimate.
+pub fn format_outage_duration(duration: TimeDelta, is_estimate: bool) -> String {
+    let qualifier = if is_estimate { "about " } else { "" };
+    format!("{qualifier}{}", format_elapsed(duration))
+}
+
 /// Formats a response time given in microseconds, such as `0.4 ms`, `80 ms` or `2.6 s`.
 pub fn format_latency(micros: Micros) -> String {
     let us = micros.as_micros();

@@ -48,16 +48,11 @@ pub fn correct_span(
         let duration = end - started_at;
         let duration_changed =
             incident.ended_at().map(|at| at - incident.started_at) != Some(duration);
-        if duration_changed
-            || (Some(&*recovery), details.delay)
-                != (incident.details.recovery.as_ref(), incident.details.delay)
+        if let Some(recovery) = &details.recovery
+            && (duration_changed || details != incident.details)
         {
-            summary = sentence::recovery_summary(
-                &incident.subject_name,
-                duration,
-                recovery,
-                details.delay,
-            );
+            summary =
+                sentence::recovery_summary(&incident.subject_name, duration, recovery, &details);
         }
     }
 
@@ -77,6 +72,26 @@ pub fn correct_span(
     let original_values = (incident.started_at, incident.recovered_at, &incident.summary);
     let has_changed = (started_at, recovered_at, &summary) != original_values;
     has_changed.then_some(CorrectedSpan { started_at, recovered_at, summary, details, event })
+}
+
+/// Sets or clears the gap in checks that makes an incident's duration an estimate. Returns `None` if
+/// nothing changes.
+pub(crate) fn correct_gap(
+    incident: Incident,
+    gap_ended_at: Option<Timestamp>,
+) -> Option<CorrectedSpan> {
+    if gap_ended_at == incident.details.gap_ended_at {
+        return None;
+    }
+
+    let ended_at = incident.ended_at();
+    let Incident { subject_name, started_at, recovered_at, mut summary, mut details, .. } =
+        incident;
+    details.gap_ended_at = gap_ended_at;
+    if let Some((end, recovery)) = ended_at.zip(details.recovery.as_ref()) {
+        summary = sentence::recovery_summary(&subject_name, end - started_at, recovery, &details);
+    }
+    Some(CorrectedSpan { started_at, recovered_at, summary, details, event: None })
 }
 
 /// Marks a resolved incident as detected late, because only the verdict history showed that its

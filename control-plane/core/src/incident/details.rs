@@ -65,6 +65,9 @@ pub struct Details {
     /// The parts of the recovery summary. Set if the summary includes the failure's duration.
     #[serde(skip_serializing_if = "is_default")]
     pub recovery: Option<RecoveryText>,
+    /// The end of a gap in the checks that makes the outage's duration an estimate.
+    #[serde(skip_serializing_if = "is_default")]
+    pub gap_ended_at: Option<Timestamp>,
     /// Why the incident was reported late.
     #[serde(skip_serializing_if = "is_default")]
     pub delay: Option<DetectionDelay>,
@@ -128,6 +131,10 @@ pub struct RecoveryText {
 }
 
 impl Details {
+    pub fn is_duration_estimated(&self) -> bool {
+        self.gap_ended_at.is_some()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         is_default(self)
     }

@@ -171,16 +171,14 @@ pub(super) fn recovered_condition(
     let summary = if lacked_data && open_incident.max_down_scope.is_none() {
         sentence::checks_resumed_summary(&input.name, duration) + &remaining_warning
     } else {
-        let text = details.recovery.insert(sentence::recovery_text(
-            open_incident,
-            &regions_without_data,
-            &remaining_warning,
-        ));
+        let mut text =
+            sentence::recovery_text(open_incident, &regions_without_data, &remaining_warning);
         // An unconfirmed outage ends without waiting for the failed regions' next checks.
         if open_incident.max_down_scope.is_some() {
             text.failing_regions = sentence::still_failing_regions(evaluation);
         }
-        sentence::recovery_summary(&input.name, duration, text, None)
+        let text = details.recovery.insert(text);
+        sentence::recovery_summary(&input.name, duration, text, &open_incident.details)
     };
 
     let mut resolution = build_resolution(open_incident, &input.labels, summary, &reason);

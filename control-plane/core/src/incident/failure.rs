@@ -62,6 +62,7 @@ pub(super) fn updated_failure(
     failure.details.relapses = previous.relapses + u32::from(is_notified_relapse);
     failure.details.relapse = new_relapse.or(previous.relapse);
     failure.details.realert = realert.or(previous.realert);
+    failure.details.gap_ended_at = previous.gap_ended_at;
     failure.details.was_unconfirmed |= previous.was_unconfirmed;
     add_crash_loop(&mut failure, input, Some(open_incident), now);
 

@@ -145,11 +145,12 @@ fn describe_resolution(
 ) -> (String, Details) {
     let name = &spec.name;
     let duration = ended_at - open_incident.started_at;
-    let mut details = Details { delay, ..open_incident.details.clone() };
+    let details = Details { delay, ..open_incident.details.clone() };
     let action = match outcome {
         ResolutionOutcome::Recovered(_) => {
-            let text = details.recovery.insert(sentence::recovery_text(open_incident, &[], suffix));
-            return (sentence::recovery_summary(name, duration, text, delay), details);
+            let text = sentence::recovery_text(open_incident, &[], suffix);
+            let summary = sentence::recovery_summary(name, duration, &text, &details);
+            return (summary, Details { recovery: Some(text), ..details });
         }
         ResolutionOutcome::Unrecovered(IncidentCloseReason::Deleted) => "was deleted",
         ResolutionOutcome::Unrecovered(IncidentCloseReason::Disabled) => "was paused",

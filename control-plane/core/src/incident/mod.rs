@@ -42,6 +42,7 @@ mod failure;
 mod finding;
 pub mod flap;
 pub mod fleet;
+mod gaps;
 pub mod installation;
 mod late;
 mod latency;
@@ -70,12 +71,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use crate::recovery::IncidentCloseReason;
 pub use announcement::{Announcement, OutagePhase};
 pub use condition::{Condition, Failure, NotifyPolicy, Resolution};
+pub(crate) use correction::correct_gap;
 pub use correction::{CorrectedSpan, confirm_late, correct_span};
 pub use crash_loop::CrashLoop;
 pub use criteria::Criteria;
 pub use details::{Details, FailureRule, QuorumFailure, RecordedOutage, RecoveryText};
 pub use ending::{close_unrecovered, recovered_at};
 pub use finding::{Finding, NO_DATA_AFTER, UNCONFIRMED_AFTER};
+pub(crate) use gaps::find_gaps;
 pub use late::{
     DetectionDelay, MissedOutage, backfill_incident, open_retroactively, resolve_retroactively,
 };

@@ -1,6 +1,6 @@
 //! Builds the human-readable summaries of incidents.
 
-use super::{CrashLoop, DetectionDelay, Finding, OpenIncident, RecoveryText};
+use super::{CrashLoop, Details, DetectionDelay, Finding, OpenIncident, RecoveryText};
 use crate::agreement::{RegionValue, Split, describe_reason};
 use crate::correlation::TOKEN_SERVER_REASON;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
@@ -8,7 +8,7 @@ use crate::heartbeat::JOB_REGION_NAME;
 use crate::notification::{explain_reason, summarise_failure};
 use crate::recovery::IncidentCloseReason;
 use crate::time::TimeDelta;
-use crate::time_text::format_elapsed;
+use crate::time_text::{format_elapsed, format_outage_duration};
 use hyperverge_protocol::outcome::Reason;
 
 /// Returns a summary such as `checkout-api is down in 3 of 3 regions: connection refused`.
@@ -159,10 +159,10 @@ pub(super) fn recovery_summary(
     name: &str,
     duration: TimeDelta,
     RecoveryText { no_data_note, suffix, was_inverted, .. }: &RecoveryText,
-    delay: Option<DetectionDelay>,
+    details: &Details,
 ) -> String {
-    let duration_text = format_elapsed(duration);
-    let delay_note = delay_suffix(delay);
+    let duration_text = format_outage_duration(duration, details.is_duration_estimated());
+    let delay_note = delay_suffix(details.delay);
     match no_data_note {
         None if *was_inverted => {
             format!(

@@ -9,13 +9,9 @@ use crate::overload::is_late;
 use crate::recovery::{FailedRegion, Proof};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
-use crate::time::{TimeDelta, Timestamp};
-use crate::uptime::VerdictChange;
+use crate::time::Timestamp;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::BTreeMap;
-
-/// The shortest gap in checks that makes an outage's duration an estimate.
-const MIN_UNCHECKED_GAP: TimeDelta = TimeDelta::from_secs(90);
 
 /// An incident, as stored in the database.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,31 +95,6 @@ impl Incident {
     ) -> bool {
         let missing_from = is_late(complete_through, now).then_some(complete_through);
         missing_from.into_iter().chain(late_from).any(|from| Some(from) < self.ended_at())
-    }
-
-    /// Returns `true` if checks are missing just before a resolved outage, during it, or between its
-    /// last failure and its recovery. That happens if the agents stopped, or after a restore.
-    pub fn has_unchecked_period(
-        &self,
-        verdicts: &[VerdictChange],
-        last_failed_at: Option<Timestamp>,
-        interval: TimeDelta,
-    ) -> bool {
-        let Some(ended_at) = self.ended_at() else { return false };
-        // A monitor that starts without data has no gap, because it had no earlier verdict.
-        let gaps = verdicts.windows(3).filter_map(|changes| match *changes {
-            [(_, Some(_)), (from, Some(Verdict::Unknown)), (until, Some(Verdict::Down))] => {
-                Some(from..until)
-            }
-            _ => None,
-        });
-        let max_gap = interval.saturating_mul(2).max(MIN_UNCHECKED_GAP);
-        let mut gaps = gaps
-            .filter(|gap| (self.started_at..ended_at).contains(&gap.end))
-            .chain(last_failed_at.map(|at| at..ended_at));
-        self.paged
-            && self.cause.as_deref() != Some(FAILURE_RATE)
-            && gaps.any(|gap| gap.end - gap.start > max_gap)
     }
 
     /// Returns `true` if the incident affects status page visitors, because it is or was a full or

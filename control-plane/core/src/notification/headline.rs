@@ -9,7 +9,8 @@ use super::{Notice, NoticeGroup, NoticeKind};
 use crate::agreement;
 use crate::correlation::AGENT_OFFLINE;
 use crate::heartbeat::JOB_REGION_NAME;
-use crate::time_text::format_elapsed;
+use crate::time::TimeDelta;
+use crate::time_text::{format_elapsed, format_outage_duration};
 use hyperverge_protocol::outcome::Reason;
 
 /// Maximum number of names listed in the headline for a group of incidents.
@@ -137,8 +138,8 @@ fn describe_recovery(notice: &Notice) -> Option<String> {
         _ if cause == AGENT_OFFLINE => "back online",
         _ => "resolved",
     };
-    let qualifier = if notice.is_duration_uncertain() { "about " } else { "" };
-    Some(format!("{verb} after {qualifier}{}", format_downtime(notice)?))
+    let duration = format_outage_duration(downtime(notice)?, notice.is_duration_uncertain());
+    Some(format!("{verb} after {duration}"))
 }
 
 fn topic(notice: &Notice) -> String {
@@ -206,6 +207,10 @@ pub(super) fn describe_extent(notice: &Notice) -> Option<String> {
 
 /// Formats how long the target was down, if known.
 pub(super) fn format_downtime(notice: &Notice) -> Option<String> {
+    downtime(notice).map(format_elapsed)
+}
+
+fn downtime(notice: &Notice) -> Option<TimeDelta> {
     let (since, until) = super::message::outage_span(notice);
-    Some(format_elapsed(until?.saturating_since(since)))
+    Some(until?.saturating_since(since))
 }

@@ -33,7 +33,7 @@ pub(super) fn describe_widest_outage(events: &[Event]) -> Option<String> {
 
 pub(super) fn render_section(incident: &PostMortemData, now: Timestamp) -> String {
     let mut text = "## Impact\n\n".to_owned() + &table_header(["Field", "Value"]);
-    let duration = format_elapsed(incident.resolved_at.unwrap_or(now) - incident.started_at);
+    let duration = incident.format_duration(now);
     let ended_at =
         incident.resolved_at.map_or_else(|| "Ongoing".to_owned(), format_utc_with_seconds);
     let acknowledgement = match &incident.acknowledged {

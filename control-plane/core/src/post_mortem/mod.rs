@@ -12,7 +12,7 @@ mod markdown;
 
 use crate::correlation::RegionView;
 use crate::time::{TimeDelta, Timestamp};
-use crate::time_text::{format_elapsed, format_utc_with_seconds};
+use crate::time_text::{format_elapsed, format_outage_duration, format_utc_with_seconds};
 use markdown::{block_quote, escape_inline, table_header, table_row};
 
 pub use evidence::Evidence;
@@ -35,6 +35,8 @@ pub struct PostMortemData {
     pub started_at: Timestamp,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
+    /// Whether a gap in the checks hides when the outage started or ended.
+    pub is_duration_estimated: bool,
     /// Whether the monitor is up but the incident remains open because of flapping.
     pub is_settling: bool,
     /// When the incident was acknowledged, and by whom.
@@ -46,6 +48,13 @@ pub struct PostMortemData {
     pub group: Option<Group>,
     /// Names of the sections that were truncated because they had too many entries.
     pub truncated_sections: Vec<&'static str>,
+}
+
+impl PostMortemData {
+    fn format_duration(&self, now: Timestamp) -> String {
+        let duration = self.resolved_at.unwrap_or(now) - self.started_at;
+        format_outage_duration(duration, self.is_duration_estimated)
+    }
 }
 
 /// An event on the incident's timeline.
@@ -139,7 +148,7 @@ fn render_summary(incident: &PostMortemData, now: Timestamp) -> String {
     let target =
         incident.target.as_ref().map(|t| format!(" ({})", escape_inline(t))).unwrap_or_default();
     let status = impact::describe_status(&incident.verdict, &incident.scope);
-    let duration = format_elapsed(incident.resolved_at.unwrap_or(now) - incident.started_at);
+    let duration = incident.format_duration(now);
     let worst_status =
         impact::describe_widest_outage(&incident.events).unwrap_or_else(|| status.clone());
 

@@ -10,7 +10,7 @@ use crate::correlation::{Evaluation, Verdict};
 use crate::ids::IncidentId;
 use crate::incident::{
     Change, CorrectedSpan, DetectionDelay, Incident, Input, MissedOutage, OpenIncident,
-    backfill_incident, correct_span, open_retroactively, resolve_retroactively,
+    backfill_incident, correct_gap, correct_span, open_retroactively, resolve_retroactively,
 };
 use crate::paging::{QueuedNotification, StoredNotification, SuppressionHistory};
 use crate::recovery::{IncidentCloseReason, ResolutionOutcome};
@@ -67,6 +67,7 @@ impl ComputedSegment {
     pub fn repairs_from(&self) -> Option<Timestamp> {
         let starts = self.all_outages().map(|outage| outage.started_at);
         starts
+            .chain(self.gaps.iter().map(|gap| gap.start))
             .chain(self.failures.iter().filter_map(|failure| failure.ended_at))
             .chain(self.rate_periods.iter().map(|period| period.start))
             .chain(
@@ -108,7 +109,10 @@ pub fn repair_incidents(snapshot: RepairSnapshot<'_>, now: Timestamp) -> Vec<Rep
         }
     }
     if cause != RecomputeCause::Upgrade {
-        existing_incidents.iter().for_each(|incident| repairer.review_alert(incident));
+        for incident in existing_incidents {
+            repairer.review_gaps(incident);
+            repairer.review_alert(incident);
+        }
     }
     repairer.changes
 }
@@ -195,6 +199,23 @@ impl Repairer<'_> {
             span = CorrectedSpan { started_at, recovered_at, summary, event: None, ..span };
         }
         self.changes.push(RepairChange::Correct(id, Box::new(span)));
+    }
+
+    /// Marks an outage's duration as an estimate if checks are missing, and removes the mark once late
+    /// results have filled the gap.
+    fn review_gaps(&mut self, existing: &ExistingIncident) {
+        let Some(incident) =
+            existing.last_down_at.and_then(|_| self.corrected_incident(existing.id))
+        else {
+            return;
+        };
+        let ComputedSegment { rewrite_range, gaps, .. } = self.segment;
+        let other_gap_end = incident.details.gap_ended_at.filter(|at| !rewrite_range.contains(at));
+        let gap_end = gaps.iter().find(|gap| incident.is_affected_by(gap)).map(|gap| gap.end);
+
+        let correction = correct_gap(incident, other_gap_end.or(gap_end));
+        self.changes
+            .extend(correction.map(|span| RepairChange::Correct(existing.id, Box::new(span))));
     }
 
     /// Creates an already resolved incident for an outage that live evaluation missed.

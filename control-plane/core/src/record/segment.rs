@@ -9,6 +9,7 @@ use crate::correlation::Verdict;
 use crate::failure_rate::RecentChecks;
 use crate::history::{DistrustPeriod, History, Revision};
 use crate::ids::MonitorId;
+use crate::incident::find_gaps;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{VerdictChange, outage_tails};
 use hyperverge_protocol::monitor::Kind;
@@ -35,6 +36,8 @@ pub struct PendingSegment {
     pub(super) original_window: Option<Window>,
     pub history: History,
     pub(super) stored_verdicts: Vec<VerdictChange>,
+    /// The last verdict other than `unknown` that precedes `stored_verdicts`, if it was loaded.
+    pub(super) last_known_verdict: Option<VerdictChange>,
 }
 
 /// A recalculated segment of a monitor's verdict history.
@@ -50,6 +53,8 @@ pub struct ComputedSegment {
     pub earlier_outages: Vec<Outage>,
     /// The tails of the outages that end within `rewrite_range`.
     pub outage_tails: Vec<Range<Timestamp>>,
+    /// The gaps in checks that end within `rewrite_range`, and make an outage's duration an estimate.
+    pub gaps: Vec<Range<Timestamp>>,
     pub failures: Vec<RegionFailure>,
     pub rate_periods: Vec<Range<Timestamp>>,
     pub distrust_periods: Vec<DistrustPeriod>,
@@ -92,6 +97,8 @@ impl PendingSegment {
         changes.retain(|(at, _)| *at < range.end);
         let first_after_start = changes.partition_point(|(at, _)| *at <= range.start);
         self.stored_verdicts = changes.split_off(first_after_start.saturating_sub(1));
+        self.last_known_verdict =
+            changes.into_iter().rfind(|(_, verdict)| *verdict != Some(Verdict::Unknown));
     }
 
     /// Returns `true` if the loaded checks show a failure that may have started before the window.
@@ -124,6 +131,7 @@ impl PendingSegment {
             request,
             history,
             stored_verdicts,
+            last_known_verdict,
             window: rewrite_window,
             original_window,
             is_preview,
@@ -167,6 +175,14 @@ impl PendingSegment {
 
         let previous_verdict =
             verdict_at(&stored_verdicts, rewrite_window.range.start - TimeDelta::MILLISECOND);
+        let outage_tails = outage_tails(previous_verdict, &changes, &failure_times);
+        let mut verdicts = Vec::from_iter(last_known_verdict);
+        verdicts.extend(join_verdicts(&stored_verdicts, &changes));
+        verdicts.dedup_by_key(|(_, verdict)| *verdict);
+        let interval = TimeDelta::from_std(latest_revision.spec.interval.0);
+        let mut gaps = find_gaps(&verdicts, &outage_tails, interval);
+        gaps.retain(|gap| rewrite_window.range.contains(&gap.end));
+
         let segment = Box::new(ComputedSegment {
             healthy_since: healthy_since(&stored_verdicts, &changes, &failures)
                 .filter(|_| window.is_last()),
@@ -177,7 +193,8 @@ impl PendingSegment {
             },
             rate_periods,
             distrust_periods,
-            outage_tails: outage_tails(previous_verdict, &changes, &failure_times),
+            outage_tails,
+            gaps,
             window,
             rewrite_range: rewrite_window.range,
             rewrite,
@@ -196,13 +213,21 @@ impl PendingSegment {
     }
 }
 
+/// Returns the `computed` changes, preceded by the `stored` changes that they don't replace.
+fn join_verdicts<'a>(
+    stored: &'a [VerdictChange],
+    computed: &'a [VerdictChange],
+) -> impl DoubleEndedIterator<Item = &'a VerdictChange> {
+    let start = computed.first().map(|(at, _)| *at);
+    stored.iter().filter(move |(at, _)| Some(*at) < start).chain(computed)
+}
+
 fn healthy_since(
     stored: &[VerdictChange],
     computed: &[VerdictChange],
     failures: &[RegionFailure],
 ) -> Option<Timestamp> {
-    let (start, _) = computed.first()?;
-    let changes = stored.iter().filter(|(at, _)| at < start).chain(computed);
+    let changes = join_verdicts(stored, computed);
     let (up_since, _) =
         changes.rev().take_while(|(_, verdict)| *verdict == Some(Verdict::Up)).last()?;
     failures.iter().try_fold(*up_since, |since, failure| Some(since.max(failure.ended_at?)))

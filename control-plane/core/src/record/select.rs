@@ -73,6 +73,7 @@ impl RecomputeSnapshot {
                 original_window: None,
                 history: History { revisions: self.revisions, ..History::default() },
                 stored_verdicts: Vec::new(),
+                last_known_verdict: None,
             }),
             None if !is_upgrade && complete_through < request.until.min(now) => {
                 ControlFlow::Break(RecalculationStep::Pending)

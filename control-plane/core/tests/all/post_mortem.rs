@@ -102,6 +102,7 @@ fn incident_with_text(text: &str) -> PostMortemData {
         started_at: STARTED_AT,
         opened_at: STARTED_AT + ms(12_000),
         resolved_at: Some(STARTED_AT + ms(725_000)),
+        is_duration_estimated: false,
         is_settling: false,
         acknowledged: Some((STARTED_AT + ms(90_000), text.into())),
         events: events_with_text(text),
@@ -178,6 +179,14 @@ fn post_mortem_of_resolved_incident_has_all_sections() {
     ] {
         assert!(text.contains(expected), "{expected}\n\nis not in\n\n{text}");
     }
+}
+
+#[test]
+fn post_mortem_qualifies_an_estimated_duration() {
+    let incident = PostMortemData { is_duration_estimated: true, ..incident_with_text("shop") };
+    let text = render(&incident, STARTED_AT + ms(900_000));
+    assert!(text.contains("for about 12m 5s, from"), "{text}");
+    assert!(text.contains("| Duration | about 12m 5s |"), "{text}");
 }
 
 #[test]

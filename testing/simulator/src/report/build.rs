@@ -187,6 +187,7 @@ fn incident_records(world: &World) -> Vec<IncidentRecord> {
 
     for (id, incident) in &mut records {
         let row = world.control.db.incidents.get(id);
+        incident.summary = row.map(|row| row.summary.clone()).unwrap_or_default();
         incident.paged = row.is_some_and(|row| row.paged);
         incident.group = row.and_then(|row| row.group);
     }
@@ -212,6 +213,7 @@ fn new_incident_record(
         widest_scope: None,
         severity: String::new(),
         cause: None,
+        summary: String::new(),
         group: None,
         paged: false,
         events: Vec::new(),

@@ -124,6 +124,8 @@ pub struct IncidentRecord {
     pub widest_scope: Option<String>,
     pub severity: String,
     pub cause: Option<String>,
+    /// The summary at the end of the run, including corrections from the history.
+    pub summary: String,
     pub group: Option<u64>,
     pub paged: bool,
     pub events: Vec<EventRecord>,

@@ -205,7 +205,7 @@ fn incidents_and_groups_match_documented_schema() {
     let report = run_scenario("incidents.toml");
     let incident_schema = "id integer, subject_kind text, subject text, opened_ms integer, \
                     resolved_ms integer|null, started_ms integer, verdict text, scope text, \
-                    widest_scope text|null, severity text, cause text|null, \
+                    widest_scope text|null, severity text, cause text|null, summary text, \
                     group integer|null, paged bool, events list, regions object";
     let incidents = assert_array_schema(&report, "incidents", incident_schema);
     let event_schema =

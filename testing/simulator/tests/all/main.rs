@@ -4,6 +4,7 @@
 //! change.
 
 mod command;
+mod durations;
 mod extra_checks;
 mod notifications;
 mod notified;

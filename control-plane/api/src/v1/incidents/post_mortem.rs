@@ -84,6 +84,7 @@ async fn load_post_mortem_data(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
+        is_duration_estimated: incident.details.is_duration_estimated(),
         is_settling: flapping_by_incident
             .get(&id)
             .is_some_and(|status| status.resolves_at.is_some()),
