@@ -84,13 +84,9 @@ pub(crate) fn correct_gap(
         return None;
     }
 
-    let ended_at = incident.ended_at();
-    let Incident { subject_name, started_at, recovered_at, mut summary, mut details, .. } =
-        incident;
-    details.gap_ended_at = gap_ended_at;
-    if let Some((end, recovery)) = ended_at.zip(details.recovery.as_ref()) {
-        summary = sentence::recovery_summary(&subject_name, end - started_at, recovery, &details);
-    }
+    let summary = incident.summary_with_gap(gap_ended_at);
+    let Incident { started_at, recovered_at, details, .. } = incident;
+    let details = Details { gap_ended_at, ..details };
     Some(CorrectedSpan { started_at, recovered_at, summary, details, event: None })
 }
 

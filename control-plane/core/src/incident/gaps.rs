@@ -2,7 +2,7 @@
 //!
 //! Checks are missing if the agents stopped, or after a restore.
 
-use super::Incident;
+use super::{Details, Incident, sentence};
 use crate::correlation::{FAILURE_RATE, Verdict};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::{VerdictChange, merge_ranges};
@@ -39,9 +39,23 @@ impl Incident {
             && self.ended_at().is_none_or(|ended_at| gap.start < ended_at)
     }
 
+    /// Returns the summary that this incident would have with the given [`Details::gap_ended_at`].
+    pub(crate) fn summary_with_gap(&self, gap_ended_at: Option<Timestamp>) -> String {
+        let Some((ended_at, recovery)) = self.ended_at().zip(self.details.recovery.as_ref()) else {
+            return self.summary.clone();
+        };
+        let details = Details { gap_ended_at, ..self.details.clone() };
+        sentence::recovery_summary(
+            &self.subject_name,
+            ended_at - self.started_at,
+            recovery,
+            &details,
+        )
+    }
+
     /// Returns `true` if checks are missing around a resolved outage.
     ///
-    /// A recovery notification can't rely on [`Details::gap_ended_at`](super::Details::gap_ended_at),
+    /// A recovery notification can't rely on [`Details::gap_ended_at`],
     /// because it may be sent before the history is recalculated.
     pub fn has_unchecked_period(
         &self,

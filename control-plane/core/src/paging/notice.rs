@@ -10,6 +10,7 @@ impl PagingSnapshot {
     pub fn build_notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
         let monitor = self.monitor(incident);
         let url = public_url.trim_end_matches('/');
+        let is_duration_uncertain = self.uncertain_durations.contains(&incident.id);
         Notice {
             kind,
             incident_id: incident.id,
@@ -24,7 +25,11 @@ impl PagingSnapshot {
             verdict: incident.notice_verdict().to_owned(),
             scope: incident.scope.as_str().to_owned(),
             severity: incident.severity.as_str().to_owned(),
-            summary: incident.summary.clone(),
+            summary: if is_duration_uncertain {
+                incident.summary_with_gap(incident.ended_at())
+            } else {
+                incident.summary.clone()
+            },
             cause: incident.cause.clone(),
             regions: notice_regions(monitor, incident),
             started_at: incident.started_at,
@@ -33,7 +38,7 @@ impl PagingSnapshot {
             recovered_at: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
             end: incident.details.end.map(|end| NoticeEnd {
                 delay_reason: incident.details.delay.map(DetectionDelay::description),
-                is_duration_uncertain: self.uncertain_durations.contains(&incident.id),
+                is_duration_uncertain,
                 failing_regions: (incident.details.recovery.iter())
                     .flat_map(|recovery| recovery.failing_regions.clone())
                     .collect(),

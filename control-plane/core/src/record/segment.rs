@@ -156,10 +156,7 @@ impl PendingSegment {
             trust_reviews,
             unconfirmed_from,
         } = compute_history(history, &stored_verdicts, &rewrite_window);
-        let (outages, mut earlier_outages): (Vec<Outage>, Vec<Outage>) =
-            outages.into_iter().partition(|outage| {
-                outage.ended_at.is_none_or(|ended_at| ended_at > window.range.start)
-            });
+        let (mut earlier_outages, outages) = split_outages(outages, window.range.start);
         earlier_outages.retain(|outage| outage.started_at > rewrite_window.range.start);
 
         let mut rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
@@ -176,21 +173,14 @@ impl PendingSegment {
         let previous_verdict =
             verdict_at(&stored_verdicts, rewrite_window.range.start - TimeDelta::MILLISECOND);
         let outage_tails = outage_tails(previous_verdict, &changes, &failure_times);
-        let mut verdicts = Vec::from_iter(last_known_verdict);
-        verdicts.extend(join_verdicts(&stored_verdicts, &changes));
-        verdicts.dedup_by_key(|(_, verdict)| *verdict);
-        let interval = TimeDelta::from_std(latest_revision.spec.interval.0);
-        let mut gaps = find_gaps(&verdicts, &outage_tails, interval);
-        gaps.retain(|gap| rewrite_window.range.contains(&gap.end));
+        let verdicts = last_known_verdict.iter().chain(join_verdicts(&stored_verdicts, &changes));
+        let gaps = gaps_ending_in(&rewrite_window, verdicts, &outage_tails, &latest_revision);
 
+        let needs_review = is_reviewed && !outages.is_empty();
         let segment = Box::new(ComputedSegment {
             healthy_since: healthy_since(&stored_verdicts, &changes, &failures)
                 .filter(|_| window.is_last()),
-            trust_reviews: if is_reviewed && !outages.is_empty() {
-                trust_reviews
-            } else {
-                Vec::new()
-            },
+            trust_reviews: if needs_review { trust_reviews } else { Vec::new() },
             rate_periods,
             distrust_periods,
             outage_tails,
@@ -211,6 +201,26 @@ impl PendingSegment {
             RecalculationStep::Computed(segment)
         }
     }
+}
+
+/// Splits `outages` into those that had ended by `at`, and the rest.
+fn split_outages(outages: Vec<Outage>, at: Timestamp) -> (Vec<Outage>, Vec<Outage>) {
+    outages.into_iter().partition(|outage| outage.ended_at.is_some_and(|ended_at| ended_at <= at))
+}
+
+/// Returns [`ComputedSegment::gaps`].
+fn gaps_ending_in<'a>(
+    window: &Window,
+    verdicts: impl Iterator<Item = &'a VerdictChange>,
+    tails: &[Range<Timestamp>],
+    revision: &Revision,
+) -> Vec<Range<Timestamp>> {
+    let mut verdicts: Vec<VerdictChange> = verdicts.copied().collect();
+    verdicts.dedup_by_key(|(_, verdict)| *verdict);
+
+    let mut gaps = find_gaps(&verdicts, tails, TimeDelta::from_std(revision.spec.interval.0));
+    gaps.retain(|gap| window.range.contains(&gap.end));
+    gaps
 }
 
 /// Returns the `computed` changes, preceded by the `stored` changes that they don't replace.

@@ -133,6 +133,12 @@ async fn duration_is_an_estimate_if_checks_are_missing_before_the_recovery() {
             let (_, recovery) = env.outbox().await.pop().unwrap();
             assert_eq!(recovery.kind, NoticeKind::Resolved);
             assert_eq!(recovery.is_duration_uncertain(), is_estimate);
+            assert_eq!(
+                recovery.summary.contains("after about"),
+                is_estimate,
+                "{}",
+                recovery.summary
+            );
         })
         .await;
     }
@@ -166,6 +172,12 @@ async fn duration_is_an_estimate_if_checks_are_missing_before_the_outage() {
             let (_, recovery) = env.outbox().await.pop().unwrap();
             assert_eq!(recovery.kind, NoticeKind::Resolved);
             assert_eq!(recovery.is_duration_uncertain(), is_estimate);
+            assert_eq!(
+                recovery.summary.contains("after about"),
+                is_estimate,
+                "{}",
+                recovery.summary
+            );
         })
         .await;
     }
