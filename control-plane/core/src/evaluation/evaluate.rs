@@ -120,10 +120,6 @@ fn planner_input(
     now: Timestamp,
 ) -> Input {
     let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
-    // Require both the new and the previous verdict to be unknown. A new verdict's start time may
-    // be backdated, which makes it look older than it is.
-    let is_still_unknown =
-        (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
     let revoked_regions = monitor
         .regions
         .iter()
@@ -137,9 +133,7 @@ fn planner_input(
         .or_else(|| needs_criteria.then(|| Criteria::from_spec(&monitor.spec)));
 
     Input {
-        unknown_since: is_still_unknown
-            .then(|| wait_started_at(snapshot, &evaluation, new_state.since, now))
-            .flatten(),
+        unknown_since: wait_started_at(snapshot, &evaluation, new_state.since, now),
         open_incident: incident.clone(),
         transitions: new_state.turns.clone(),
         settle_until: new_state.settle_until,

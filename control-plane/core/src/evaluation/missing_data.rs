@@ -2,7 +2,8 @@
 
 use super::MonitorSnapshot;
 use crate::correlation::{
-    AGENT_OFFLINE, Evaluation, MonitorRegion, RegionState, RegionView, Thresholds, last_observation,
+    AGENT_OFFLINE, Evaluation, MonitorRegion, RegionState, RegionView, Thresholds, Verdict,
+    last_observation,
 };
 use crate::incident::UNCONFIRMED_AFTER;
 use crate::time::{TimeDelta, Timestamp};
@@ -13,7 +14,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 /// region that is permanently blocked could alert just by reconnecting first.
 const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
 
-/// Returns when the wait for an alert started, given that the verdict became unknown at `since`.
+/// Returns when the wait for an alert started, if the verdict has been unknown from `since` onwards.
 ///
 /// Missing data only counts while it could have been received. A failure that the missing regions
 /// can't confirm is measured in check times instead, as it is in the verdict history. It needs no
@@ -24,24 +25,35 @@ pub(super) fn wait_started_at(
     since: Timestamp,
     now: Timestamp,
 ) -> Option<Timestamp> {
-    let MonitorSnapshot { monitor, results_delayed_until, .. } = snapshot;
-    let Some(failing_since) = evaluation.first_down_at() else {
+    let MonitorSnapshot { monitor, state, results_delayed_until, .. } = snapshot;
+    let failing_since = evaluation.first_down_at();
+    // A failure that has already ended is left to the history.
+    let has_ended = failing_since.is_some()
+        && evaluation.last_failed_at.is_none()
+        && !evaluation.is_failure_rate();
+    if evaluation.verdict != Verdict::Unknown || has_ended {
+        return None;
+    }
+
+    // This can't wait for another evaluation. Agreeing with a trusted region can make the agent
+    // trusted again, which resets its state.
+    let mut ignored_failures =
+        monitor.regions.iter().filter_map(|region| ignored_failure(region, &monitor.spec, now));
+    if ignored_failures.any(|failure| failure.confirms(evaluation, &monitor.spec)) {
+        return failing_since.map(|at| at - UNCONFIRMED_AFTER);
+    }
+
+    // A new verdict's start time may be backdated, which makes it look older than it is.
+    if state.verdict != Verdict::Unknown {
+        return None;
+    }
+    let Some(failing_since) = failing_since else {
         return Some(
             monitor.results_missing_since(
                 results_delayed_until.map_or(since, |until| until.max(since)),
             ),
         );
     };
-    // A failure that has already ended is left to the history.
-    if evaluation.last_failed_at.is_none() && !evaluation.is_failure_rate() {
-        return None;
-    }
-
-    let mut ignored_failures =
-        monitor.regions.iter().filter_map(|region| ignored_failure(region, &monitor.spec, now));
-    if ignored_failures.any(|failure| failure.confirms(evaluation, &monitor.spec)) {
-        return Some(failing_since - UNCONFIRMED_AFTER);
-    }
 
     let first_missed_check = |view: &RegionView| {
         let region = monitor.regions.iter().find(|region| region.region == view.region)?;

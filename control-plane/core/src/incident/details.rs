@@ -2,7 +2,7 @@
 
 use super::{CrashLoop, Criteria, DetectionDelay, Realert, Relapse};
 use crate::ids::{ChannelId, SuppressionId};
-use crate::recovery::{FailedRegion, StoredResolution};
+use crate::recovery::{FailedRegion, IncidentCloseReason, StoredResolution};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
@@ -133,6 +133,11 @@ pub struct RecoveryText {
 impl Details {
     pub fn is_duration_estimated(&self) -> bool {
         self.gap_ended_at.is_some()
+    }
+
+    /// Returns `true` if the incident was closed because only unreliable agents saw the failure.
+    pub(super) fn was_distrusted(&self) -> bool {
+        self.end.is_some_and(|end| end.reason == Some(IncidentCloseReason::Distrusted))
     }
 
     pub(super) fn is_empty(&self) -> bool {

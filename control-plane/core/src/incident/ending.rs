@@ -97,8 +97,12 @@ fn closing_condition(
 
 fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<IncidentCloseReason> {
     let evaluation = &input.evaluation;
-    // A region that is still confirming its failure may yet complete a raised quorum.
-    let is_known = evaluation.verdict != Verdict::Unknown && !evaluation.has_unconfirmed_failure();
+    // A region that is still confirming its failure may yet complete a raised quorum. If every region
+    // that is down passed its latest check, they may be about to prove a recovery instead.
+    let is_recovering = evaluation.down > 0 && evaluation.last_failed_at.is_none();
+    let is_known = evaluation.verdict != Verdict::Unknown
+        && !evaluation.has_unconfirmed_failure()
+        && !is_recovering;
     let rules = open_incident
         .details
         .quorum_failure

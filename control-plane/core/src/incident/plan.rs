@@ -10,11 +10,8 @@ use super::{
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::recovery::Proof;
-use crate::time::{TimeDelta, Timestamp};
+use crate::time::Timestamp;
 use crate::time_text::format_elapsed;
-
-/// How long after an incident resolves a late failure may still be attributed to it.
-const LATE_FAILURE_WINDOW: TimeDelta = TimeDelta::from_secs(5);
 
 /// Plans the change to a monitor's incident at `now`.
 pub fn plan(input: &Input, now: Timestamp) -> Plan {
@@ -54,14 +51,14 @@ pub fn plan(input: &Input, now: Timestamp) -> Plan {
 }
 
 /// Returns `true` if the latest failed check started before the previous incident resolved. A check
-/// that hangs can finish after later checks, but still belongs to that incident.
+/// that hangs, or whose agent was disconnected, is reported late but still belongs to that incident.
 fn belongs_to_previous_incident(input: &Input, now: Timestamp) -> bool {
     let ended_at = input
         .transitions
         .last()
         .filter(|transition| transition.downtime.is_none())
         .map(|transition| transition.at)
-        .filter(|at| (TimeDelta::MILLISECOND..LATE_FAILURE_WINDOW).contains(&(now - *at)));
+        .filter(|at| *at < now);
     let last_failure = input.evaluation.first_down_at().max(input.evaluation.last_failed_at);
     last_failure.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
 }
@@ -212,7 +209,8 @@ fn updated_transitions(input: &Input, change: &Change, now: Timestamp) -> Vec<fl
     };
     match (&input.open_incident, change.kind()) {
         (Some(open_incident), EventKind::Resolved)
-            if is_exempt_from_flapping(input, open_incident, now) =>
+            if change.details().was_distrusted()
+                || is_exempt_from_flapping(input, open_incident, now) =>
         {
             input
                 .transitions

@@ -102,7 +102,8 @@ pub struct Outage {
     /// incident.
     pub follows_recovery: bool,
     /// Whether the outage lasted less than one check interval. This happens when one region starts
-    /// failing just before another recovers.
+    /// failing just before another recovers. An unconfirmed outage is never brief, because it is only
+    /// recorded if it needs an alert.
     pub is_brief: bool,
     /// How the outage ended. A deleted monitor is treated as disabled.
     pub outcome: Option<ResolutionOutcome>,
@@ -170,19 +171,19 @@ pub fn compute_history(
     let mut states = region::TransitionsByRegion::new();
     let mut undecided_streaks = Vec::new();
     let mut failures_by_region = Vec::new();
-    let mut ignored_failures = Vec::new();
+    let mut ignored_checks = Vec::new();
     for (region_id, checks) in checks {
         let region = region::compute_states(&history, region_id, checks, initial_verdict, window);
         states.insert(region_id, region.transitions);
         failures_by_region.push(region.failure_times);
-        ignored_failures.extend(region.ignored_failures);
+        ignored_checks.extend(region.ignored_checks);
         undecided_streaks.extend(region.undecided_since);
     }
 
     let mut verdicts = sweep::compute_verdicts(
         &history,
         &states,
-        &ignored_failures,
+        &ignored_checks,
         &rates,
         stored_verdicts,
         window,

@@ -111,7 +111,7 @@ impl<'a> OutageFinder<'a> {
                 // occurs when one region is offline and the others recover one after another.
                 let interval = interval(spec);
                 let end = self.down_until.filter(|until| at - *until <= interval).unwrap_or(at);
-                outage.is_brief = end - outage.started_at < interval;
+                outage.is_brief = end - outage.started_at < interval && !outage.is_unconfirmed();
                 outage.ended_at = Some(end);
                 let proof = Proof::from_regions(&self.failed_regions, &evaluation.regions);
                 outage.outcome = Some(proof.map_or(

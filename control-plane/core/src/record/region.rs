@@ -125,8 +125,14 @@ pub(super) struct RegionStates {
     pub(super) undecided_since: Option<Timestamp>,
     /// The start times of the failed checks that count, in chronological order.
     pub(super) failure_times: Vec<Timestamp>,
-    /// The failed checks that don't count, because their agent was unreliable.
-    pub(super) ignored_failures: Vec<IgnoredFailure>,
+    pub(super) ignored_checks: Vec<IgnoredCheck>,
+}
+
+/// A failed check that doesn't count, because its agent was unreliable.
+pub(super) struct IgnoredCheck {
+    pub(super) failure: IgnoredFailure,
+    /// When the region's next check started, if it has run.
+    pub(super) superseded_at: Option<Timestamp>,
 }
 
 /// Computes a region's states. `initial_verdict` is the verdict before the first check.
@@ -152,10 +158,13 @@ pub(super) fn compute_states(
 
     let mut failing_since = None;
     let mut failure_times = Vec::new();
-    let mut ignored_failures = Vec::new();
+    let mut ignored_checks: Vec<IgnoredCheck> = Vec::new();
     let mut agent_failing_since = None;
     for (revision_number, mut check) in checks {
         let at = check.started_at;
+        if let Some(previous_check) = ignored_checks.last_mut() {
+            previous_check.superseded_at.get_or_insert(at);
+        }
         agent_failing_since =
             (check.outcome == Outcome::Fail).then(|| agent_failing_since.unwrap_or(at));
         if let Some(failing_since) = agent_failing_since
@@ -163,7 +172,8 @@ pub(super) fn compute_states(
         {
             check.outcome = Outcome::Unsupported;
             let reason = check.reason.replace(DISTRUSTED_FAILURE_REASON.to_owned());
-            ignored_failures.push(IgnoredFailure { at, failing_since, reason });
+            let failure = IgnoredFailure { at, failing_since, reason };
+            ignored_checks.push(IgnoredCheck { failure, superseded_at: None });
         }
         if let Some(revision) = effective_revision(history, region_id, revision_number, at) {
             failing_since = (check.outcome == Outcome::Fail).then(|| failing_since.unwrap_or(at));
@@ -184,7 +194,7 @@ pub(super) fn compute_states(
         transitions: timeline.transitions,
         undecided_since,
         failure_times,
-        ignored_failures,
+        ignored_checks,
     }
 }
 

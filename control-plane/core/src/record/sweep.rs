@@ -3,7 +3,7 @@
 use super::failures::FailureFinder;
 use super::outages::OutageFinder;
 use super::rates::FailureRateTimeline;
-use super::region::{TransitionsByRegion, transitions_until};
+use super::region::{IgnoredCheck, TransitionsByRegion, transitions_until};
 use super::unconfirmed::{Step, mark_lasting_failures};
 use super::{TrustReview, VerdictHistory, Window, change_at, clip_to_range, verdict_at};
 use crate::correlation::{
@@ -12,14 +12,13 @@ use crate::correlation::{
 use crate::history::{History, PastRegion};
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
-use crate::vantage::IgnoredFailure;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
 
 pub(super) fn compute_verdicts(
     history: &History,
     states: &TransitionsByRegion,
-    ignored_failures: &[IgnoredFailure],
+    ignored_checks: &[IgnoredCheck],
     rates: &FailureRateTimeline,
     stored_verdicts: &[VerdictChange],
     window: &Window,
@@ -39,7 +38,7 @@ pub(super) fn compute_verdicts(
     });
     let mut steps: Vec<Step<'_>> = steps.collect();
     let unconfirmed_from =
-        mark_lasting_failures(&mut steps, ignored_failures, stored_verdicts, window);
+        mark_lasting_failures(&mut steps, ignored_checks, stored_verdicts, window);
 
     let trust_reviews = TrustReview::plan(&steps, history, window);
 

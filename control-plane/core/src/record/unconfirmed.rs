@@ -4,6 +4,7 @@
 //! stays unknown. The history records the whole failure as downtime, so that it gets an incident
 //! and counts against uptime however late its results arrive.
 
+use super::region::IgnoredCheck;
 use super::{Window, verdict_at};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, Scope, Thresholds, Verdict};
 use crate::history::History;
@@ -79,13 +80,13 @@ impl Step<'_> {
 }
 
 /// Changes the verdict of every unconfirmed failure in `steps` to down, if it is lasting or one of
-/// the `ignored_failures` confirms it.
+/// the `ignored_checks` confirms it.
 ///
 /// If an unconfirmed failure continues beyond the window, returns the time from which the history
 /// must be computed again.
 pub(super) fn mark_lasting_failures(
     steps: &mut [Step<'_>],
-    ignored_failures: &[IgnoredFailure],
+    ignored_checks: &[IgnoredCheck],
     stored_verdicts: &[VerdictChange],
     window: &Window,
 ) -> Option<Timestamp> {
@@ -110,10 +111,11 @@ pub(super) fn mark_lasting_failures(
         let continues_outage = was_counted || run[0].distrusts_any(&quorum_regions);
         // An ongoing failure counts only after its own alert, so that its SLOs don't alert as well.
         let awaits_alert = end >= window.complete_through && end < run[0].alerted_by();
-        let mut concurrent_failures =
-            ignored_failures.iter().filter(|failure| (start..end).contains(&failure.at));
+        let mut concurrent_checks = ignored_checks.iter().filter(|check| {
+            check.failure.at < end && check.superseded_at.is_none_or(|at| start < at)
+        });
         let is_convincing = end - start >= UNCONFIRMED_AFTER
-            || concurrent_failures.any(|failure| run[0].is_confirmed_by(failure));
+            || concurrent_checks.any(|check| run[0].is_confirmed_by(&check.failure));
         let is_outage = continues_outage || (is_convincing && !awaits_alert);
 
         if start < range.end && range.end <= end {

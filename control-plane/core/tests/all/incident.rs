@@ -452,8 +452,8 @@ fn only_config_changes_close_outage_without_recovery() {
         (&[D, D, O], 2, Quorum::Majority, Some(IncidentCloseReason::RegionsRemoved)),
         (&[D, D, O], 0, Quorum::All, Some(IncidentCloseReason::QuorumRaised)),
     ] {
-        let evaluation =
-            evaluate(evaluate_states(states).regions.split_off(removed_region_count), quorum);
+        let regions = evaluate_states(states).regions.split_off(removed_region_count);
+        let evaluation = Evaluation { last_failed_at: Some(ts(DAY)), ..evaluate(regions, quorum) };
         let input =
             Input { rule: rule(quorum), ..incident_input(Some(open_incident.clone()), evaluation) };
         let end = plan(&input, ts(DAY)).change.and_then(|change| change.details().end);
@@ -464,12 +464,40 @@ fn only_config_changes_close_outage_without_recovery() {
         );
     }
 
+    // Both regions that are down passed their latest check, so the next checks prove a recovery.
+    let plan_with_raised_quorum = |open_incident: OpenIncident, states, now| {
+        let evaluation = evaluate(evaluate_states(states).regions, Quorum::All);
+        let input =
+            Input { rule: rule(Quorum::All), ..incident_input(Some(open_incident), evaluation) };
+        plan(&input, ts(now)).change.unwrap()
+    };
+    let narrowing = plan_with_raised_quorum(open_incident.clone(), &[D, D, O], DAY);
+    let narrowed_incident =
+        apply_change(Some(&open_incident), &narrowing, DAY).expect("still open");
+    let recovery = plan_with_raised_quorum(narrowed_incident, &[O, O, O], DAY + 10_000);
+    assert_eq!(recovery.details().end.map(|end| end.reason), Some(None));
+
     // The third region has failed once, so it may be about to complete the raised quorum.
     let mut evaluation = evaluate(evaluate_states(&[D, D, O]).regions, Quorum::All);
+    evaluation.last_failed_at = Some(ts(DAY));
     evaluation.unverified_regions.insert(evaluation.regions[2].region.clone(), CrossCheck::Failed);
     let input =
         Input { rule: rule(Quorum::All), ..incident_input(Some(open_incident), evaluation) };
     assert!(plan(&input, ts(DAY)).change.and_then(|change| change.details().end).is_none());
+}
+
+#[test]
+fn region_that_reconnects_after_an_outage_needs_a_new_failure_to_open_a_warning() {
+    let opens_warning = |last_failed_at| {
+        let evaluation = Evaluation { last_failed_at, ..evaluate_states(&[D, O, O]) };
+        let transitions = vec![Transition::new(ts(400_000), true)];
+        plan(&Input { transitions, ..incident_input(None, evaluation) }, ts(430_000))
+            .change
+            .is_some()
+    };
+    assert!(!opens_warning(Some(ts(300_000))));
+    assert!(!opens_warning(None), "it passed its latest check");
+    assert!(opens_warning(Some(ts(420_000))));
 }
 
 #[test]

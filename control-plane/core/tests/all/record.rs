@@ -237,6 +237,20 @@ fn faulty_agent_confirms_short_outage_only_with_the_same_new_error() {
     assert!(!has_outage("ttttttttttttttttttttttttt.....", timeouts), "its own fault may continue");
     assert!(!has_outage(timeouts, status), "another error");
     assert!(!has_outage(status, ".....xxxxxxxxxxxxxxxxxxxx....."), "the other failure is older");
+    assert!(has_outage("...................x .........", status), "its latest check failed first");
+    assert!(!has_outage("...................x..........", status), "it has passed since");
+}
+
+#[test]
+fn outage_that_faulty_agent_confirms_needs_an_alert_even_within_one_interval() {
+    let mut history = build_history(&["....................xxxx......"; 2], &[]);
+    history.revisions = vec![revision(1, 0, &json!({ "interval": "5s" }))];
+    let agent_id = "agent-0".to_owned();
+    history.distrust_periods.push(DistrustPeriod { agent_id, from: ts(0), until: None });
+
+    let outages = compute_full_history(history, 30).outages;
+    assert_eq!(outages[0].ended_at, Some(outages[0].started_at + ms(4 * SECOND)));
+    assert!(outages[0].is_notifiable());
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! The tests share one binary, because each additional binary has to be relinked after every
 //! change.
 
+mod agent_faults;
 mod command;
 mod durations;
 mod extra_checks;
