@@ -50,9 +50,15 @@ impl Step<'_> {
         })
     }
 
-    fn is_confirmed_by(&self, failure: &IgnoredFailure) -> bool {
-        let state = self.evaluation.as_ref().zip(self.spec);
-        state.is_some_and(|(evaluation, spec)| failure.confirms(evaluation, spec))
+    /// Returns `true` if `failure` confirms a failure that starts with this step and lasts for `duration`.
+    fn is_confirmed_by(&self, failure: &IgnoredFailure, duration: TimeDelta) -> bool {
+        let Some((evaluation, spec)) = self.evaluation.as_ref().zip(self.spec) else {
+            return false;
+        };
+        // If a later check passed while this one was still waiting, the target was responding.
+        let was_overtaken =
+            !failure.is_response() && duration < TimeDelta::from_std(spec.timeout().0);
+        failure.confirms(evaluation, spec) && !was_overtaken
     }
 
     fn is_unconfirmed(&self) -> bool {
@@ -114,8 +120,10 @@ pub(super) fn mark_lasting_failures(
         let mut concurrent_checks = ignored_checks.iter().filter(|check| {
             check.failure.at < end && check.superseded_at.is_none_or(|at| start < at)
         });
-        let is_convincing = end - start >= UNCONFIRMED_AFTER
-            || concurrent_checks.any(|check| run[0].is_confirmed_by(&check.failure));
+        // An unreliable agent can confirm a new outage, but can't delay a quorum's recovery.
+        let is_confirmed = quorum_regions.is_empty()
+            && concurrent_checks.any(|check| run[0].is_confirmed_by(&check.failure, end - start));
+        let is_convincing = end - start >= UNCONFIRMED_AFTER || is_confirmed;
         let is_outage = continues_outage || (is_convincing && !awaits_alert);
 
         if start < range.end && range.end <= end {

@@ -24,23 +24,33 @@ impl IgnoredFailure {
     /// failing but has now received the target's own error.
     pub(crate) fn confirms(&self, evaluation: &Evaluation, spec: &MonitorSpec) -> bool {
         let margin = peer_check_timeout(spec);
-        let is_response = self.reason.as_deref().and_then(Reason::parse).is_some_and(is_response);
         let is_confirmed = |region: &RegionView| {
             let Some(since) = region.since.filter(|_| region.reason == self.reason) else {
                 return false;
             };
             (since - self.failing_since).abs() <= margin
-                || (is_response && (self.failing_since..=self.at).contains(&since))
+                || (self.is_response() && (self.failing_since..=self.at).contains(&since))
         };
         evaluation.regions_in(RegionState::Down).any(is_confirmed)
     }
-}
 
-/// Returns `true` if the error shows that the target's host responded.
-fn is_response(reason: Reason) -> bool {
-    use Reason::{Assertion, Body, ConnectRefused, Header, Response, Schema, Status, TlsExpired};
-    matches!(
-        reason,
-        ConnectRefused | TlsExpired | Status | Body | Header | Response | Assertion | Schema
-    )
+    /// Returns `true` if the error shows that the target's host responded.
+    pub(crate) fn is_response(&self) -> bool {
+        use Reason::{
+            Assertion, Body, ConnectRefused, Header, Response, Schema, Status, TlsExpired,
+        };
+        matches!(
+            self.reason.as_deref().and_then(Reason::parse),
+            Some(
+                ConnectRefused
+                    | TlsExpired
+                    | Status
+                    | Body
+                    | Header
+                    | Response
+                    | Assertion
+                    | Schema
+            )
+        )
+    }
 }

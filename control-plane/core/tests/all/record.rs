@@ -242,6 +242,15 @@ fn faulty_agent_confirms_short_outage_only_with_the_same_new_error() {
 }
 
 #[test]
+fn faulty_agent_does_not_delay_the_recovery_of_a_quorum() {
+    let patterns = ["..xxxxxxxxxxxxxxxxxx", "..xxxxxxxx..........", "..xxxxxxxxxxxx......"];
+    let mut history = build_history(&patterns, &[]);
+    let agent_id = "agent-0".to_owned();
+    history.distrust_periods.push(DistrustPeriod { agent_id, from: ts(0), until: None });
+    assert_eq!(compute_full_history(history, 20).outages[0].ended_at, Some(ts(10 * SECOND)));
+}
+
+#[test]
 fn outage_that_faulty_agent_confirms_needs_an_alert_even_within_one_interval() {
     let mut history = build_history(&["....................xxxx......"; 2], &[]);
     history.revisions = vec![revision(1, 0, &json!({ "interval": "5s" }))];
