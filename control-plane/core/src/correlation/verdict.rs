@@ -46,6 +46,10 @@ pub struct Evaluation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "failed_at")]
     pub last_failed_at: Option<Timestamp>,
+    /// Whether a region counts as down although its latest check passed. Only set while too few
+    /// regions are down to reach the quorum.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_recovering_region: bool,
     /// Since when a quorum of regions has failed every check. Only set while the verdict is down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_since: Option<Timestamp>,
@@ -193,6 +197,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         regions,
         is_recovering: false,
         last_failed_at: None,
+        has_recovering_region: false,
         failing_since: None,
         last_slow_at: None,
         is_recovery_uncertain: false,

@@ -190,9 +190,11 @@ fn record_recovery(
         || is_still_recovering
         || incident.as_ref().is_some_and(OpenIncident::is_failure_rate)
         || was_recently_edited(monitor, now);
+    // An unconfirmed outage ends before its failed regions have checked again. Only their next
+    // failure shows that a warning remains.
     changes.has_remaining_warning = incident.as_ref().is_some_and(|open_incident| {
         open_incident.has_open_warning
-            || (open_incident.is_outage() && input.evaluation.scope.is_some())
+            || (outage.is_some_and(OpenIncident::is_outage) && input.evaluation.scope.is_some())
     });
 }
 

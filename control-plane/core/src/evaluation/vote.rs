@@ -148,6 +148,9 @@ pub fn compute_verdict(
     let failing_since = quorum_failing_since(regions, &evaluation);
     let failures = failing_rows(regions, &evaluation).filter_map(|row| row.observed_at);
     let last_failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
+    let has_recovering_region = evaluation.verdict != Verdict::Down
+        && !evaluation.is_failure_rate()
+        && failing_rows(regions, &evaluation).count() < evaluation.down as usize;
 
     let is_recovery_uncertain =
         regions.iter().any(|region| region.failure_rate == Some(RegionFailureRate::Suspected));
@@ -159,6 +162,7 @@ pub fn compute_verdict(
     Evaluation {
         failure_percent,
         last_failed_at,
+        has_recovering_region,
         failing_since,
         last_slow_at: last_slow_at(regions, spec, &evaluation),
         is_recovery_uncertain,

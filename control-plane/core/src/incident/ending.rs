@@ -97,12 +97,11 @@ fn closing_condition(
 
 fn find_close_reason(input: &Input, open_incident: &OpenIncident) -> Option<IncidentCloseReason> {
     let evaluation = &input.evaluation;
-    // A region that is still confirming its failure may yet complete a raised quorum. If every region
-    // that is down passed its latest check, they may be about to prove a recovery instead.
-    let is_recovering = evaluation.down > 0 && evaluation.last_failed_at.is_none();
+    // A region that is still confirming its failure may yet complete a raised quorum, and one that is
+    // recovering may be about to prove a recovery.
     let is_known = evaluation.verdict != Verdict::Unknown
         && !evaluation.has_unconfirmed_failure()
-        && !is_recovering;
+        && !evaluation.has_recovering_region;
     let rules = open_incident
         .details
         .quorum_failure
@@ -159,7 +158,11 @@ pub(super) fn recovered_condition(
 ) -> Condition {
     let evaluation = &input.evaluation;
     let outcome = ResolutionOutcome::Recovered(proof);
-    let remaining_warning = sentence::describe_remaining_warning(evaluation);
+    // An unconfirmed outage ends without waiting for the failed regions' next checks.
+    let is_unconfirmed = open_incident.max_down_scope.is_none();
+    let remaining_warning = sentence::describe_latest_failure(evaluation)
+        .filter(|_| is_unconfirmed && open_incident.is_outage())
+        .or_else(|| sentence::describe_remaining_warning(evaluation));
     let regions_without_data = open_incident.failed_regions_without_data(evaluation);
     let reason = match remaining_warning {
         None => "the monitor is up and no region is down",
@@ -177,8 +180,7 @@ pub(super) fn recovered_condition(
     } else {
         let mut text =
             sentence::recovery_text(open_incident, &regions_without_data, &remaining_warning);
-        // An unconfirmed outage ends without waiting for the failed regions' next checks.
-        if open_incident.max_down_scope.is_some() {
+        if !is_unconfirmed {
             text.failing_regions = sentence::still_failing_regions(evaluation);
         }
         let text = details.recovery.insert(text);

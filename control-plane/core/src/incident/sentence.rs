@@ -298,6 +298,14 @@ pub(super) fn describe_remaining_warning(evaluation: &Evaluation) -> Option<Stri
     Some(format!(". It {status}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
 }
 
+/// Returns a sentence such as `. The latest check from eu-west failed`, for regions that may have
+/// recovered since.
+pub(super) fn describe_latest_failure(evaluation: &Evaluation) -> Option<String> {
+    let regions = still_failing_regions(evaluation);
+    (evaluation.verdict == Verdict::Up && !regions.is_empty())
+        .then(|| format!(". The latest check from {} failed", regions.join(", ")))
+}
+
 /// Returns the names of the regions that are down, unless they are only waiting for
 /// `recover_after` successful checks.
 pub(super) fn still_failing_regions(evaluation: &Evaluation) -> Vec<String> {

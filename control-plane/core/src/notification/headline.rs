@@ -120,6 +120,9 @@ fn recovery_topic(notice: &Notice, failure: &Notice) -> Option<String> {
     };
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
     let remainder = match notice.resolution().map(|end| end.failing_regions.as_slice()) {
+        _ if notice.resolution().is_some_and(|end| end.is_down_again) => {
+            ", but is down again".to_owned()
+        }
         None | Some([]) => String::new(),
         Some([region]) => format!(", but still failing in {}", sanitise_line(region)),
         Some(regions) => format!(", but still failing in {} regions", regions.len()),

@@ -261,6 +261,9 @@ pub struct NoticeEnd {
     /// The regions that were still failing, although they were too few for the quorum.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failing_regions: Vec<String>,
+    /// Whether a new outage started while this recovery was waiting for the rest of its group.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_down_again: bool,
 }
 
 impl NoticeEnd {
@@ -286,6 +289,7 @@ impl From<StoredResolution> for NoticeEnd {
             delay_reason: None,
             is_duration_uncertain: false,
             failing_regions: Vec::new(),
+            is_down_again: false,
         }
     }
 }

@@ -452,8 +452,8 @@ fn only_config_changes_close_outage_without_recovery() {
         (&[D, D, O], 2, Quorum::Majority, Some(IncidentCloseReason::RegionsRemoved)),
         (&[D, D, O], 0, Quorum::All, Some(IncidentCloseReason::QuorumRaised)),
     ] {
-        let regions = evaluate_states(states).regions.split_off(removed_region_count);
-        let evaluation = Evaluation { last_failed_at: Some(ts(DAY)), ..evaluate(regions, quorum) };
+        let evaluation =
+            evaluate(evaluate_states(states).regions.split_off(removed_region_count), quorum);
         let input =
             Input { rule: rule(quorum), ..incident_input(Some(open_incident.clone()), evaluation) };
         let end = plan(&input, ts(DAY)).change.and_then(|change| change.details().end);
@@ -464,9 +464,10 @@ fn only_config_changes_close_outage_without_recovery() {
         );
     }
 
-    // Both regions that are down passed their latest check, so the next checks prove a recovery.
+    // A region that is down passed its latest check, so the next checks prove a recovery.
     let plan_with_raised_quorum = |open_incident: OpenIncident, states, now| {
-        let evaluation = evaluate(evaluate_states(states).regions, Quorum::All);
+        let mut evaluation = evaluate(evaluate_states(states).regions, Quorum::All);
+        evaluation.has_recovering_region = evaluation.down > 0;
         let input =
             Input { rule: rule(Quorum::All), ..incident_input(Some(open_incident), evaluation) };
         plan(&input, ts(now)).change.unwrap()
@@ -479,7 +480,6 @@ fn only_config_changes_close_outage_without_recovery() {
 
     // The third region has failed once, so it may be about to complete the raised quorum.
     let mut evaluation = evaluate(evaluate_states(&[D, D, O]).regions, Quorum::All);
-    evaluation.last_failed_at = Some(ts(DAY));
     evaluation.unverified_regions.insert(evaluation.regions[2].region.clone(), CrossCheck::Failed);
     let input =
         Input { rule: rule(Quorum::All), ..incident_input(Some(open_incident), evaluation) };

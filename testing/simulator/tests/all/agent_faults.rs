@@ -37,13 +37,27 @@ fn short_outage_alerts_once_and_does_not_flap() {
                 .map(|notification| notification.kind.as_str())
                 .collect();
             let mut events = report.incidents.iter().flat_map(|incident| &incident.events);
-            let has_flapped = events.any(|event| event.summary.contains("is flapping"));
+            let is_misleading = events.any(|event| {
+                event.summary.contains("is flapping") || event.summary.contains("is still failing")
+            });
+            let incident_count = (report.incidents.iter())
+                .filter(|incident| incident.subject == "shop")
+                .filter(|incident| incident.opened_ms > i64::from(start_secs) * 1_000)
+                .filter(|incident| incident.cause.as_deref() == Some("status"))
+                .count();
 
             let count = |kind| kinds.iter().filter(|other| **other == kind).count();
-            if count("resolved") != 1 || count("opened") > 1 || has_flapped || !report.ok {
+            let is_reported_once = count("resolved") == 1 && count("opened") <= 1;
+            // If only the history shows the outage, live evaluation has opened a warning for it.
+            let max_incident_count = if count("opened") == 1 { 1 } else { 2 };
+            if !is_reported_once
+                || incident_count > max_incident_count
+                || is_misleading
+                || !report.ok
+            {
                 let violations = report.violations;
                 problems.push(format!(
-                    "seed {seed} at {start_secs} s: {kinds:?}, flapped: {has_flapped}, {violations:?}"
+                    "seed {seed} at {start_secs} s: {kinds:?}, {incident_count} incidents, misleading: {is_misleading}, {violations:?}"
                 ));
             }
         }

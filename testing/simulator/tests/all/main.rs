@@ -7,6 +7,7 @@ mod agent_faults;
 mod command;
 mod durations;
 mod extra_checks;
+mod group_recoveries;
 mod notifications;
 mod notified;
 mod pacing;

@@ -53,6 +53,11 @@ impl<'a> Reconciler<'a> {
         let members = || alert.members.iter().map(|member| member.incident);
         let counted = latest_per_subject(members().chain(others.iter().copied()).collect());
         if counted.len() <= 1 {
+            let is_down_again = counted.iter().any(|incident| self.is_down_again(incident));
+            if let Some(end) = notice.end.as_mut().filter(|_| is_down_again) {
+                end.is_down_again = true;
+                notice.summary.push_str(". It is down again, in a new incident");
+            }
             return;
         }
         others.retain(|incident| self.is_owned_by(incident, channel_id));
