@@ -14,7 +14,7 @@
 //! | `stage.rs` | The next action for one incident, and what delays its announcement |
 //! | `fresh_check.rs` | The new check that an alert needs after a suppression |
 //! | `parents.rs` | How long a monitor waits for the monitors in its `depends_on` |
-//! | `cause.rs`, `groups/` | Grouping incidents with a common cause into one alert |
+//! | `cause.rs`, `population.rs`, `groups/` | Grouping incidents with a common cause into one alert |
 //! | `past_outage.rs`, `decision.rs` | Whether an outage that ended without an alert needs one |
 //! | `coverage.rs` | The periods in which that alert was suppressed |
 //! | `late.rs` | Waiting to group such alerts |
@@ -47,6 +47,7 @@ mod notice;
 mod parents;
 mod parts;
 mod past_outage;
+mod population;
 mod queue;
 mod recipients;
 mod regions;
@@ -92,15 +93,16 @@ pub use network::{is_proxy_address, network_prefix};
 pub use parents::{Parent, ParentState, outage_suppresses};
 pub use parts::{BatchedPlan, DeferredBatches, PlanBatch};
 pub use past_outage::PastOutage;
+pub use population::{MonitorPopulation, causes_to_count, count_population};
 pub use queue::{
     DeferredNotification, MAX_RESOLUTION_DELAY, StoredNotification, last_alert, requeue_alert,
 };
 pub use recipients::{ChannelTarget, MonitorRouting, RecipientResolver};
 pub use regions::regions_to_cross_check;
 pub use snapshot::{
-    AlertDeliveryStatus, LastOutage, MAX_NOTIFICATION_DELAY, MonitorFacts, MonitorPopulation,
-    PagingSnapshot, ParentFacts, QueuedNotification, RECENT_WARNING_WINDOW, causes_to_count,
-    count_population, is_certificate_related, is_recent_warning,
+    AlertDeliveryStatus, LastOutage, MAX_NOTIFICATION_DELAY, MonitorFacts, PagingSnapshot,
+    ParentFacts, QueuedNotification, RECENT_WARNING_WINDOW, is_certificate_related,
+    is_recent_warning,
 };
 pub use stored_reason::StoredReason;
 
