@@ -84,7 +84,7 @@ pub(crate) fn correct_gap(
         return None;
     }
 
-    let summary = incident.summary_with_gap(gap_ended_at);
+    let summary = incident.summary_with_estimate(gap_ended_at.is_some());
     let Incident { started_at, recovered_at, details, .. } = incident;
     let details = Details { gap_ended_at, ..details };
     Some(CorrectedSpan { started_at, recovered_at, summary, details, event: None })

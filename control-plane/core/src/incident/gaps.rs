@@ -2,9 +2,10 @@
 //!
 //! Checks are missing if the agents stopped, or after a restore.
 
-use super::{Details, Incident, sentence};
+use super::{Incident, sentence};
 use crate::correlation::{FAILURE_RATE, Verdict};
 use crate::time::{TimeDelta, Timestamp};
+use crate::time_text::format_outage_duration;
 use crate::uptime::{VerdictChange, merge_ranges};
 use std::ops::Range;
 
@@ -39,23 +40,18 @@ impl Incident {
             && self.ended_at().is_none_or(|ended_at| gap.start < ended_at)
     }
 
-    /// Returns the summary that this incident would have with the given [`Details::gap_ended_at`].
-    pub(crate) fn summary_with_gap(&self, gap_ended_at: Option<Timestamp>) -> String {
+    /// Returns the summary that this incident would have if its duration were, or weren't, an estimate.
+    pub(crate) fn summary_with_estimate(&self, is_estimate: bool) -> String {
         let Some((ended_at, recovery)) = self.ended_at().zip(self.details.recovery.as_ref()) else {
             return self.summary.clone();
         };
-        let details = Details { gap_ended_at, ..self.details.clone() };
-        sentence::recovery_summary(
-            &self.subject_name,
-            ended_at - self.started_at,
-            recovery,
-            &details,
-        )
+        let duration_text = format_outage_duration(ended_at - self.started_at, is_estimate);
+        sentence::format_recovery(&self.subject_name, &duration_text, recovery, self.details.delay)
     }
 
     /// Returns `true` if checks are missing around a resolved outage.
     ///
-    /// A recovery notification can't rely on [`Details::gap_ended_at`],
+    /// A recovery notification can't rely on [`gap_ended_at`](super::Details::gap_ended_at),
     /// because it may be sent before the history is recalculated.
     pub fn has_unchecked_period(
         &self,

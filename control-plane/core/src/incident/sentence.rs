@@ -158,11 +158,20 @@ pub(super) fn describe_cause(cause: &str, regions: &[RegionView]) -> String {
 pub(super) fn recovery_summary(
     name: &str,
     duration: TimeDelta,
-    RecoveryText { no_data_note, suffix, was_inverted, .. }: &RecoveryText,
+    text: &RecoveryText,
     details: &Details,
 ) -> String {
     let duration_text = format_outage_duration(duration, details.is_duration_estimated());
-    let delay_note = delay_suffix(details.delay);
+    format_recovery(name, &duration_text, text, details.delay)
+}
+
+pub(super) fn format_recovery(
+    name: &str,
+    duration_text: &str,
+    RecoveryText { no_data_note, suffix, was_inverted, .. }: &RecoveryText,
+    delay: Option<DetectionDelay>,
+) -> String {
+    let delay_note = delay_suffix(delay);
     match no_data_note {
         None if *was_inverted => {
             format!(

@@ -26,7 +26,7 @@ impl PagingSnapshot {
             scope: incident.scope.as_str().to_owned(),
             severity: incident.severity.as_str().to_owned(),
             summary: if is_duration_uncertain {
-                incident.summary_with_gap(incident.ended_at())
+                incident.summary_with_estimate(true)
             } else {
                 incident.summary.clone()
             },
