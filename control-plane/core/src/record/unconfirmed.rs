@@ -57,7 +57,7 @@ impl Step<'_> {
         };
         // If a later check passed while this one was still waiting, the target was responding.
         let was_overtaken =
-            !failure.is_response() && duration < TimeDelta::from_std(spec.timeout().0);
+            failure.is_timeout() && duration < TimeDelta::from_std(spec.timeout().0);
         failure.confirms(evaluation, spec) && !was_overtaken
     }
 

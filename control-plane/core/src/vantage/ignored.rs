@@ -34,8 +34,25 @@ impl IgnoredFailure {
         evaluation.regions_in(RegionState::Down).any(is_confirmed)
     }
 
+    /// Returns `true` if the check failed only after waiting for a response.
+    pub(crate) fn is_timeout(&self) -> bool {
+        matches!(
+            self.reason.as_deref().and_then(Reason::parse),
+            Some(
+                Reason::DnsTimeout
+                    | Reason::TimeoutResolve
+                    | Reason::TimeoutConnect
+                    | Reason::TimeoutTls
+                    | Reason::TimeoutProcessing
+                    | Reason::TimeoutTransfer
+                    | Reason::IcmpNoReply
+                    | Reason::PacketLoss
+            )
+        )
+    }
+
     /// Returns `true` if the error shows that the target's host responded.
-    pub(crate) fn is_response(&self) -> bool {
+    fn is_response(&self) -> bool {
         use Reason::{
             Assertion, Body, ConnectRefused, Header, Response, Schema, Status, TlsExpired,
         };

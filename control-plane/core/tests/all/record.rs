@@ -35,7 +35,8 @@ fn revision(number: i64, second: i64, overrides: &Value) -> Revision {
 /// Builds a history from one pattern per region, and a list of `(second, changed fields)` edits.
 ///
 /// A pattern has one character per second: `.` for a success, `x` for a failure, `t` for a timeout,
-/// `s` for a slow check, `p` for a check forbidden by the host and a space for no check.
+/// `n` for an unknown host name, `s` for a slow check, `p` for a check forbidden by the host and a
+/// space for no check.
 pub(crate) fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
     let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
     let later_revisions =
@@ -77,6 +78,7 @@ pub(crate) fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History
                 '.' => (Outcome::Ok, None),
                 's' => (Outcome::Degraded, Some("latency".to_owned())),
                 't' => (Outcome::Fail, Some("timeout_connect".to_owned())),
+                'n' => (Outcome::Fail, Some("dns_nxdomain".to_owned())),
                 'p' => (Outcome::Policy, Some("policy_address".to_owned())),
                 _ => (Outcome::Fail, Some("status".to_owned())),
             };
@@ -239,6 +241,21 @@ fn faulty_agent_confirms_short_outage_only_with_the_same_new_error() {
     assert!(!has_outage(status, ".....xxxxxxxxxxxxxxxxxxxx....."), "the other failure is older");
     assert!(has_outage("...................x .........", status), "its latest check failed first");
     assert!(!has_outage("...................x..........", status), "it has passed since");
+}
+
+#[test]
+fn faulty_agent_confirms_outage_shorter_than_the_timeout_unless_it_timed_out() {
+    let has_outage = |pattern: &str| {
+        let mut history = build_history(&[pattern; 2], &[]);
+        let settings = json!({ "interval": "10s", "timeout": "10s", "policy": {} });
+        history.revisions = vec![revision(1, 0, &settings)];
+        let agent_id = "agent-0".to_owned();
+        history.distrust_periods.push(DistrustPeriod { agent_id, from: ts(0), until: None });
+        let changes = compute_full_history(history, 30).changes;
+        changes.iter().any(|(_, verdict)| *verdict == Some(Down))
+    };
+    assert!(has_outage("....................nnnnn....."));
+    assert!(!has_outage("....................ttttt....."), "a later check passed first");
 }
 
 #[test]
