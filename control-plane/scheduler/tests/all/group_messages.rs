@@ -2,13 +2,14 @@
 
 use crate::causes::add_unrelated_outage;
 use crate::replay::ApiFixture;
+use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::incident::IncidentCloseReason;
 use hyperverge_control_core::notification::{DeliveryContext, Message, Notice, compose};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::deliveries::{self, ClaimRequest};
-use hyperverge_control_store::{channels, monitors};
+use hyperverge_control_store::{channels, monitors, params, states};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
@@ -143,6 +144,36 @@ async fn settling_member_is_not_counted_as_failing() {
         assert_eq!(message.headline, format!("[DOWN] {expected}"));
         assert!(message.members[0].starts_with("cart: recovered after"), "{:?}", message.members);
         assert_eq!(notice.group.unwrap().failing_count, Some(2));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn recovery_reports_a_new_outage_whose_results_are_stale() {
+    on_both_databases(async |store| {
+        let mut api = ApiFixture::new(store, 3).await;
+        let no_flapping = json!({ "policy": { "flap": { "changes": 0 } } });
+        let shop = api.add_failing_monitor("shop", no_flapping).await;
+        api.notifications_after(TimeDelta::ZERO).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], ALL_REGIONS).await;
+
+        let mut tx = api.env.begin().await;
+        let now = tx.now().await.unwrap();
+        tx.execute("UPDATE region_states SET observed_at = 1", params![]).await.unwrap();
+        tx.execute("UPDATE agents SET complete_through = 1", params![]).await.unwrap();
+        evaluation::evaluate(&mut tx, api.env.organisation(), vec![shop], TimeDelta::ZERO, now)
+            .await
+            .unwrap();
+        let states = states::load_verdicts(&mut tx, api.env.organisation(), vec![shop]).await;
+        assert_eq!(states.unwrap()[&shop].verdict, Verdict::Unknown);
+        tx.commit().await.unwrap();
+
+        api.notifications_after(MINUTE * 6).await;
+        let mut notices = api.env.outbox().await.into_iter().map(|(_, notice)| notice);
+        let recovery = notices.find(|notice| notice.resolution().is_some()).unwrap();
+        let headline = render(&recovery).headline;
+        assert!(headline.ends_with(", but is down again"), "{headline}");
     })
     .await;
 }

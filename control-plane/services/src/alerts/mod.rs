@@ -177,6 +177,11 @@ async fn load_context(
         record::find_uncertain_durations(tx, organisation_id, incidents, &paging.monitors, now)
             .await?;
     paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
+
+    let ids = snapshot.recovered_monitors_without_data();
+    if !ids.is_empty() {
+        snapshot.last_outages = incidents::load_last_outages(tx, organisation_id, ids).await?;
+    }
     Ok(())
 }
 

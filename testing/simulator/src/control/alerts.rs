@@ -166,6 +166,10 @@ pub(super) fn load_snapshot(
             paging::load_monitor_facts(db, topology, topology.monitor_by_id[&id], true, now);
         snapshot.paging.monitors.insert(id, facts);
     }
+    for id in snapshot.recovered_monitors_without_data() {
+        let outage = paging::last_outage(db, topology.monitor_by_id[&id]);
+        snapshot.last_outages.extend(outage.map(|outage| (id, outage)));
+    }
 
     let is_loaded = |id| ids.contains(&uuid_to_number(id));
     let groups = db.groups.iter().filter(|(_, group)| is_loaded(group.lead_incident_id));

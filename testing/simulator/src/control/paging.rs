@@ -276,7 +276,7 @@ fn load_parent_facts(
     })
 }
 
-fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
+pub(super) fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
     let rows = db.incidents.iter().map(|(_, row)| row);
     let incidents = rows.filter(|row| row.subject == (SubjectKind::Monitor, monitor));
     let mut outages = incidents.filter(|row| row.verdict == Verdict::Down || row.paged).peekable();

@@ -42,6 +42,8 @@ pub(super) struct WebhookData<'a> {
     start_uncertain: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     duration_uncertain: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_down_again: bool,
     opened_at: String,
     resolved_at: Option<String>,
     recovered_at: Option<String>,
@@ -127,6 +129,7 @@ impl<'a> WebhookBody<'a> {
             started_at: rfc3339(notice.started_at),
             start_uncertain: notice.is_start_uncertain,
             duration_uncertain: notice.is_duration_uncertain(),
+            is_down_again: notice.resolution().is_some_and(|end| end.is_down_again),
             opened_at: rfc3339(notice.opened_at),
             resolved_at: notice.resolved_at.map(rfc3339),
             recovered_at: notice.recovered_at.or(notice.resolved_at).map(rfc3339),

@@ -53,11 +53,6 @@ impl<'a> Reconciler<'a> {
         let members = || alert.members.iter().map(|member| member.incident);
         let counted = latest_per_subject(members().chain(others.iter().copied()).collect());
         if counted.len() <= 1 {
-            let is_down_again = counted.iter().any(|incident| self.is_down_again(incident));
-            if let Some(end) = notice.end.as_mut().filter(|_| is_down_again) {
-                end.is_down_again = true;
-                notice.summary.push_str(". It is down again, in a new incident");
-            }
             return;
         }
         others.retain(|incident| self.is_owned_by(incident, channel_id));
@@ -107,11 +102,10 @@ impl<'a> Reconciler<'a> {
 
     /// Returns `true` if the monitor recovered from this outage, but is now in another one.
     pub(super) fn is_down_again(&self, incident: &Incident) -> bool {
-        let monitor = self.snapshot.paging.monitor(incident);
         incident.finding().is_outage()
             && incident.resolved_at.is_some()
             && unrecovered_end(incident).is_none()
-            && monitor.is_some_and(|monitor| monitor.verdict == Verdict::Down)
+            && incident.monitor_id().is_some_and(|id| self.snapshot.is_in_outage(id))
     }
 
     /// Returns a one-sentence summary of the whole group, for the API and the console.

@@ -35,7 +35,9 @@ mod recovery;
 mod sent;
 mod wording;
 
-use super::{MonitorRouting, PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
+use super::{
+    LastOutage, MonitorRouting, PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote,
+};
 use crate::correlation::Verdict;
 use crate::ids::{ActorId, ChannelId, GroupId, IncidentId, MonitorId};
 use crate::incident::{Announcement, Details, Incident, Track};
@@ -73,6 +75,8 @@ pub struct AlertSnapshot {
     pub parent_monitors: BTreeMap<String, MonitorRouting>,
     /// The latest passed checks of the monitors in [`Self::later_members`].
     pub passed_checks: BTreeMap<MonitorId, Vec<PassedCheck>>,
+    /// The latest outages of the monitors in [`Self::recovered_monitors_without_data`].
+    pub last_outages: BTreeMap<MonitorId, LastOutage>,
     /// The team editors who acknowledged an incident. Only needed if there are later members.
     pub team_editors: BTreeSet<ActorId>,
     /// Incidents with a change whose notification is still pending.

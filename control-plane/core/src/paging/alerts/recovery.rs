@@ -7,6 +7,7 @@
 use super::desired::UNSTABLE_RECHECK_DELAY;
 use super::difference::{Alert, Member};
 use super::{AlertKey, AlertSnapshot, Reconciler};
+use crate::correlation::Verdict;
 use crate::ids::MonitorId;
 use crate::incident::Incident;
 use crate::notification::limits::MAX_NOTICE_MEMBERS;
@@ -33,6 +34,28 @@ impl AlertSnapshot {
                 && members.iter().all(|incident| incident.resolved_at.is_some())
         });
         recovered.flatten().filter_map(Incident::monitor_id).collect()
+    }
+
+    /// Returns the monitors with a resolved incident whose verdict doesn't show whether they are
+    /// down again.
+    pub fn recovered_monitors_without_data(&self) -> Vec<MonitorId> {
+        let incidents = self.paging.incidents.values().filter(|incident| {
+            let verdict = self.paging.monitor(incident).map(|monitor| monitor.verdict);
+            incident.resolved_at.is_some() && verdict == Some(Verdict::Unknown)
+        });
+        incidents.filter_map(Incident::monitor_id).collect()
+    }
+
+    /// Returns `true` if the monitor is in an outage. Missing results don't end one.
+    pub(super) fn is_in_outage(&self, id: MonitorId) -> bool {
+        self.paging.monitors.get(&id).is_some_and(|monitor| match monitor.verdict {
+            Verdict::Down => true,
+            Verdict::Unknown => {
+                let is_open = self.last_outages.get(&id).is_some_and(|outage| outage.is_ongoing);
+                is_open && monitor.recovered_at.is_none()
+            }
+            Verdict::Up | Verdict::Degraded => false,
+        })
     }
 }
 
@@ -62,7 +85,12 @@ impl<'a> Reconciler<'a> {
         // If the channel never heard of the outage, the recovery is also its first report.
         let would_mislead =
             alert.members.len() > MAX_NOTICE_MEMBERS && !alert.members.iter().all(Member::is_new);
-        if would_mislead && incidents().any(|incident| self.is_down_again(incident)) {
+        // Once a quorum has failed a check, the next checks either confirm an outage or rule it out.
+        let may_be_down_again = |incident: &Incident| {
+            let failed_at = snapshot.paging.monitor(incident).and_then(|monitor| monitor.failed_at);
+            self.is_down_again(incident) || failed_at > incident.ended_at()
+        };
+        if would_mislead && incidents().any(may_be_down_again) {
             return MAX_RELAPSE_WAIT;
         }
 

@@ -33,6 +33,13 @@ impl<'a> Reconciler<'a> {
             .filter(|_| primary.resolved_at.is_none())
             .map(|affected| affected.for_channel(self.recipients, alert.key.channel_id));
         self.describe_group(&mut notice, alert);
+
+        // A group marks each of its members instead.
+        let is_down_again = notice.group.is_none() && self.is_down_again(primary);
+        if let Some(end) = notice.end.as_mut().filter(|_| is_down_again) {
+            end.is_down_again = true;
+            notice.summary.push_str(". It is down again, in a new incident");
+        }
         notice
     }
 }
