@@ -51,6 +51,18 @@ tests:
       - { series: 'agent_missed_slots_total{instance="b", reason="overload"}', values: "0+5x60" }
       - { series: 'agent_results_folded_total{instance="b", kind="ok"}', values: "0+5x60" }
       - { series: 'agent_assignment_sets_refused_total{instance="b"}', values: "0+1x60" }
+    alert_rule_test:
+      - alertname: HyperVergeTaskStuck
+        eval_time: 55m
+        exp_alerts:
+          - exp_labels: { severity: critical, task: planner }
+            exp_annotations:
+              summary: The background task planner has not succeeded for 25m 0s
+              runbook: docs/alerts.md#hypervergetaskstuck
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: Only 3 of 4 background tasks have succeeded since startup
+              runbook: docs/alerts.md#hypervergetaskstuck
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 55m

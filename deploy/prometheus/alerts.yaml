@@ -30,25 +30,18 @@ groups:
           summary: "{{ $value }} agents are offline"
           runbook: docs/alerts.md#hypervergeagentsoffline
 
+      # A task has no series before it succeeds for the first time, so the second condition counts the tasks.
       - alert: HyperVergeTaskStuck
         expr: >-
-          time() - max by (task) (hyperverge_task_last_success_timestamp_seconds{task=~"correlator|delivery|liveness|planner"}) > 120
+          (time() - max by (task) (hyperverge_task_last_success_timestamp_seconds{task=~"correlator|delivery|liveness|planner"}) > 120
+          or (count(count by (task) (hyperverge_task_last_success_timestamp_seconds{task=~"correlator|delivery|liveness|planner"})) or vector(0)) < 4)
           and on () time() - min(hyperverge_start_timestamp_seconds) > 300
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The background task {{ $labels.task }} has not succeeded for {{ $value | humanizeDuration }}"
-          runbook: docs/alerts.md#hypervergetaskstuck
-
-      # A task has no series before it succeeds for the first time.
-      - alert: HyperVergeTaskStuck
-        expr: >-
-          (count(count by (task) (hyperverge_task_last_success_timestamp_seconds{task=~"correlator|delivery|liveness|planner"})) or vector(0)) < 4
-          and on () time() - min(hyperverge_start_timestamp_seconds) > 300
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "Only {{ $value }} of 4 background tasks have succeeded since startup"
+          summary: >-
+            {{ if $labels.task }}The background task {{ $labels.task }} has not succeeded for {{ $value | humanizeDuration }}
+            {{- else }}Only {{ $value }} of 4 background tasks have succeeded since startup{{ end }}
           runbook: docs/alerts.md#hypervergetaskstuck
 
       - alert: HyperVergeIngestBehind
