@@ -61,7 +61,7 @@ def find_problems(env: Environment) -> Iterator[str]:
     yield from (
         line
         for line in report.splitlines()
-        if line.startswith("not imported") and " script uses " in line
+        if line.startswith("not imported") and " script that uses " in line
     )
 
     matching_verdicts = 0

@@ -204,7 +204,7 @@ fn unsupported_statement_report_omits_string_literals() {
 });
 if (pm.response.code === 404) { pm.response.to.have.status(404) }
 pm.response.to.have.status(204)";
-    let skipped_lines = ["a test script uses `sendRequest` (line 1). The monitor is paused"];
+    let skipped_lines = ["a test script that uses `sendRequest` (line 1). The monitor is paused"];
     assert_eq!(
         convert_test_script(script),
         (json!(["204"]), Vec::new(), skipped_lines.map(String::from).into())

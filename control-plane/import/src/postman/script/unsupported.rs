@@ -36,7 +36,7 @@ impl ScriptAnalyzer<'_, '_> {
         if self.script.is_shared {
             location.extend([" in ", &self.script.owner]);
         }
-        let cause = format!("a {phase} script uses {feature}");
+        let cause = format!("a {phase} script that uses {feature}");
         Finding { detail: Some(location), ..Finding::new(Effect::Paused, &self.entry.label, cause) }
     }
 
