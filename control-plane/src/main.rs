@@ -144,7 +144,7 @@ enum Command {
 #[derive(Debug, Subcommand)]
 enum OrganisationCommand {
     /// Create an organisation and its owner. The password is read from standard input, or generated
-    /// and printed once if standard input is a terminal.
+    /// and printed once if standard input is a terminal or empty.
     #[command(after_help = "Examples:
   hyperverge-control-plane organisation create --name Acme --owner-email ada@example.com")]
     Create {
@@ -314,14 +314,16 @@ async fn open_existing_store(settings: &Settings) -> anyhow::Result<Store> {
     backup::open_store(settings).await.context("database.url")
 }
 
-/// Reads a password from standard input, or generates one in a terminal. Also returns whether the
-/// password was generated.
+/// Reads a password from standard input, or generates one if that is a terminal or empty. Also
+/// returns whether the password was generated.
 fn read_or_generate_password() -> anyhow::Result<(String, bool)> {
     let input = std::io::stdin();
-    if input.is_terminal() {
+    let mut line = String::new();
+    if !input.is_terminal() {
+        input.lock().take(limits::PASSWORD_MAX_BYTES as u64 + 2).read_line(&mut line)?;
+    }
+    if line.is_empty() {
         return Ok((hex::encode(clock::rng().random::<[u8; 12]>()), true));
     }
-    let mut line = String::new();
-    input.lock().take(limits::PASSWORD_MAX_BYTES as u64 + 2).read_line(&mut line)?;
     Ok((line.trim_end_matches(['\r', '\n']).to_owned(), false))
 }

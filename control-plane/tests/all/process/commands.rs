@@ -168,6 +168,10 @@ fn organisation_create_validates_password_and_unique_email() {
         short_password.stderr.contains("password must be at least 8 characters"),
         "{short_password:?}"
     );
+
+    let no_input = installation.run(&create_args, &[], "");
+    assert_eq!(no_input.code, Some(0), "{no_input:?}");
+    assert!(no_input.stdout.contains("password for b@example.com"), "{no_input:?}");
 }
 
 #[test]
