@@ -23,6 +23,11 @@ impl IgnoredFailure {
     /// unlikely to be the cause. Either both started failing together, or the agent was already
     /// failing but has now received the target's own error.
     pub(crate) fn confirms(&self, evaluation: &Evaluation, spec: &MonitorSpec) -> bool {
+        // If another region still reaches the target, both agents may have lost their network.
+        if !self.is_response() && evaluation.regions_in(RegionState::Up).next().is_some() {
+            return false;
+        }
+
         let margin = peer_check_timeout(spec);
         let is_confirmed = |region: &RegionView| {
             let Some(since) = region.since.filter(|_| region.reason == self.reason) else {

@@ -244,6 +244,19 @@ fn faulty_agent_confirms_short_outage_only_with_the_same_new_error() {
 }
 
 #[test]
+fn faulty_agent_confirms_no_timeout_while_another_region_is_up() {
+    let has_outage = |pattern: &str| {
+        let mut history = build_history(&[pattern, pattern, &".".repeat(30)], &[]);
+        let agent_id = "agent-0".to_owned();
+        history.distrust_periods.push(DistrustPeriod { agent_id, from: ts(0), until: None });
+        let changes = compute_full_history(history, 30).changes;
+        changes.iter().any(|(_, verdict)| *verdict == Some(Down))
+    };
+    assert!(has_outage("....................xxxxx....."));
+    assert!(!has_outage("....................ttttt....."));
+}
+
+#[test]
 fn faulty_agent_confirms_outage_shorter_than_the_timeout_unless_it_timed_out() {
     let has_outage = |pattern: &str| {
         let mut history = build_history(&[pattern; 2], &[]);
