@@ -150,8 +150,15 @@ impl ConfirmationBudget {
 pub(super) fn failures_to_confirm(monitor: &MonitorWithRegions) -> u32 {
     let rule = FailureRateRule::from_regions(&monitor.spec, &monitor.regions);
     let outage_threshold = rule.and_then(|rule| monitor.recent_checks.outage_threshold(&rule));
-    let streaks =
-        monitor.regions.iter().map(|region| region.row.as_ref().map_or(0, |row| row.failures));
+
+    // A region that is more than a check behind the others may have recovered in the meantime.
+    let rows = || monitor.regions.iter().map(|region| region.row.as_ref());
+    let max_lag = TimeDelta::from_std(monitor.spec.interval.0 + monitor.spec.timeout().0);
+    let latest_check_at = rows().flatten().filter_map(|row| row.latest_check_at).max();
+    let current_since = latest_check_at.map(|at| at.saturating_sub(max_lag));
+    let streaks = rows().map(|row| {
+        row.filter(|row| row.latest_check_at >= current_since).map_or(0, |row| row.failures)
+    });
     let missing = monitor.spec.policy.fail_after.saturating_sub(streaks.min().unwrap_or(0));
     outage_threshold.unwrap_or(missing.max(1))
 }
