@@ -261,7 +261,7 @@ pub struct NoticeEnd {
     /// The regions that were still failing, although they were too few for the quorum.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failing_regions: Vec<String>,
-    /// Whether a new outage started before this recovery was reported.
+    /// Whether a new outage was confirmed before this recovery was reported.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_down_again: bool,
 }

@@ -45,6 +45,7 @@ use crate::history::{History, RegionAbility};
 use crate::recovery::ResolutionOutcome;
 use crate::time::{TimeDelta, Timestamp};
 use crate::uptime::VerdictChange;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub use changes::{IncidentPair, RepairChange, RepairSnapshot, repair_incidents};
@@ -90,7 +91,8 @@ pub struct Outage {
     /// Whether a region had started to fail or recover before the outage's end, but hasn't confirmed
     /// that yet. Its state would change from its first such check, which can set, move or undo the end.
     pub may_continue: bool,
-    /// Enough regions to reach the quorum each failed a check at or after this time, if known.
+    /// Enough regions to reach the quorum each failed a check at or after this time, if known. A
+    /// region that stopped reporting while it was down counts as still failing.
     pub last_failed_at: Option<Timestamp>,
     /// The monitor's alert delay when it was last down.
     pub notify_after: TimeDelta,
@@ -170,12 +172,12 @@ pub fn compute_history(
     let rates = rates::FailureRateTimeline::from_checks(&history, &checks);
     let mut states = region::TransitionsByRegion::new();
     let mut undecided_streaks = Vec::new();
-    let mut failures_by_region = Vec::new();
+    let mut check_times = BTreeMap::new();
     let mut ignored_checks = Vec::new();
     for (region_id, checks) in checks {
         let region = region::compute_states(&history, region_id, checks, initial_verdict, window);
         states.insert(region_id, region.transitions);
-        failures_by_region.push(region.failure_times);
+        check_times.insert(region_id, region.check_times);
         ignored_checks.extend(region.ignored_checks);
         undecided_streaks.extend(region.undecided_since);
     }
@@ -189,7 +191,7 @@ pub fn compute_history(
         window,
     );
     for outage in &mut verdicts.outages {
-        outage.last_failed_at = outages::last_quorum_failure(outage, &failures_by_region);
+        outage.last_failed_at = outages::last_quorum_failure(outage, &history, &check_times);
         let end = outage.ended_at.unwrap_or(Timestamp::MAX);
         outage.may_continue = undecided_streaks.iter().any(|since| *since <= end);
     }

@@ -1,15 +1,20 @@
 //! Finds the start and end of each outage.
 
-use super::region::{TransitionsByRegion, transitions_until};
+use super::region::{CheckTimes, TransitionsByRegion, transitions_until};
 use super::window::interval;
 use super::{Outage, Window};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict};
-use crate::history::Revision;
+use crate::history::{History, Revision};
+use crate::ids::RegionId;
 use crate::incident::Finding;
 use crate::recovery::{FailedRegion, IncidentCloseReason, Proof, ResolutionOutcome};
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::cmp::max_by_key;
+use std::collections::BTreeMap;
+
+/// How late a scheduled check may start before it counts as missed.
+const CHECK_JITTER: TimeDelta = TimeDelta::from_secs(10);
 
 /// Detects outages from a monitor's evaluations, which must be supplied in chronological order.
 pub(super) struct OutageFinder<'a> {
@@ -128,16 +133,32 @@ impl<'a> OutageFinder<'a> {
     }
 }
 
-/// Returns [`Outage::last_failed_at`], given the times of each region's failed checks.
+/// Returns [`Outage::last_failed_at`].
 pub(super) fn last_quorum_failure(
     outage: &Outage,
-    failures_by_region: &[Vec<Timestamp>],
+    history: &History,
+    check_times: &BTreeMap<RegionId, CheckTimes>,
 ) -> Option<Timestamp> {
+    let last_before = |times: &[Timestamp], end: Timestamp| {
+        times[..times.partition_point(|at| *at < end)].last().copied()
+    };
     let ended_at = outage.ended_at.unwrap_or(Timestamp::MAX);
-    let mut last_failures: Vec<Timestamp> = failures_by_region
-        .iter()
-        .filter_map(|times| times[..times.partition_point(|at| *at < ended_at)].last().copied())
-        .collect();
+    let last_failure = |times: &CheckTimes| last_before(&times.failures, ended_at);
+    let latest_failure = check_times.values().filter_map(last_failure).max()?;
+
+    // Missing data doesn't end an outage, so the other regions speak for one that has missed a check.
+    let interval = history.revision_at(latest_failure).map(|revision| interval(&revision.spec));
+    let has_gone_silent = |region_id: RegionId, times: &CheckTimes, failed_at: Timestamp| {
+        let mut down_regions = outage.worst_evaluation.regions_in(RegionState::Down);
+        down_regions.any(|region| region.region_id == Some(region_id))
+            && interval.is_some_and(|interval| latest_failure - failed_at > interval + CHECK_JITTER)
+            && last_before(&times.successes, latest_failure) < Some(failed_at)
+    };
+    let last_failures = check_times.iter().filter_map(|(region_id, times)| {
+        let failed_at = last_failure(times)?;
+        Some(if has_gone_silent(*region_id, times, failed_at) { latest_failure } else { failed_at })
+    });
+    let mut last_failures: Vec<Timestamp> = last_failures.collect();
     last_failures.sort_unstable();
 
     // An unconfirmed outage has fewer failing regions than the quorum.

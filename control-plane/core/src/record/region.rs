@@ -123,9 +123,15 @@ pub(super) struct RegionStates {
     pub(super) transitions: Vec<Transition>,
     /// The start of the region's latest results, if they are still too few to change its state.
     pub(super) undecided_since: Option<Timestamp>,
-    /// The start times of the failed checks that count, in chronological order.
-    pub(super) failure_times: Vec<Timestamp>,
+    pub(super) check_times: CheckTimes,
     pub(super) ignored_checks: Vec<IgnoredCheck>,
+}
+
+/// The start times of a region's checks that count, in chronological order.
+#[derive(Default)]
+pub(super) struct CheckTimes {
+    pub(super) failures: Vec<Timestamp>,
+    pub(super) successes: Vec<Timestamp>,
 }
 
 /// A failed check that doesn't count, because its agent was unreliable.
@@ -157,7 +163,7 @@ pub(super) fn compute_states(
     }
 
     let mut failing_since = None;
-    let mut failure_times = Vec::new();
+    let mut check_times = CheckTimes::default();
     let mut ignored_checks: Vec<IgnoredCheck> = Vec::new();
     let mut agent_failing_since = None;
     for (revision_number, mut check) in checks {
@@ -177,7 +183,11 @@ pub(super) fn compute_states(
         }
         if let Some(revision) = effective_revision(history, region_id, revision_number, at) {
             failing_since = (check.outcome == Outcome::Fail).then(|| failing_since.unwrap_or(at));
-            failure_times.extend(failing_since.and(Some(at)));
+            match check.outcome {
+                Outcome::Fail => check_times.failures.push(at),
+                Outcome::Ok | Outcome::Degraded => check_times.successes.push(at),
+                Outcome::Policy | Outcome::Unsupported => {}
+            }
             timeline.add_check(revision, check);
         }
     }
@@ -190,12 +200,7 @@ pub(super) fn compute_states(
     } else {
         failing_since.filter(|_| timeline.last_check.is_some())
     };
-    RegionStates {
-        transitions: timeline.transitions,
-        undecided_since,
-        failure_times,
-        ignored_checks,
-    }
+    RegionStates { transitions: timeline.transitions, undecided_since, check_times, ignored_checks }
 }
 
 /// Returns the revision against which to evaluate a check that ran with `revision_number`.

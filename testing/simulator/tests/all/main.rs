@@ -11,6 +11,7 @@ mod group_recoveries;
 mod notifications;
 mod notified;
 mod pacing;
+mod restarts;
 mod rewording;
 mod scenarios;
 mod seeds;
