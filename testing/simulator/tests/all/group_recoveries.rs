@@ -59,9 +59,9 @@ fn large_group_recovery_minute(cart_policy: &str, faults: &str) -> i64 {
             {faults}
         ]"#
     );
-    let report = simulate(&read(&text, "large-group").unwrap(), 2);
+    let report = simulate(&read(&text, "large-group").expect("a valid scenario"), 2);
     let mut recoveries = report.notifications.iter().filter(|message| message.kind == "resolved");
-    recoveries.find(|message| message.group.is_some()).unwrap().at_ms / 60_000
+    recoveries.find(|message| message.group.is_some()).expect("a recovery").at_ms / 60_000
 }
 
 #[test]

@@ -14,7 +14,8 @@ fn shop_notifications(policy: &str, faults: &str, seed: u64) -> Vec<Notification
         ]
         faults = [{faults}]"#
     );
-    let mut notifications = simulate(&read(&text, "restart").unwrap(), seed).notifications;
+    let mut notifications =
+        simulate(&read(&text, "restart").expect("a valid scenario"), seed).notifications;
     notifications.retain(|message| message.subjects == ["shop"]);
     notifications
 }
