@@ -1,6 +1,6 @@
 """Computes a monitor's expected verdicts from the requests that its target received."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from math import inf
 
 from harness.spans import Span, State, StateTrack
@@ -12,6 +12,8 @@ STATES_BY_SEVERITY: Sequence[State] = ("up", "degraded", "down")
 # The target and the agent record slightly different times for the same check. This margin covers
 # the difference. It matters when the time between two checks is close to `stale_after`.
 TIMING_MARGIN_SECONDS = 0.5
+# Checks that two agents start less than this far apart may reach the target in either order.
+REORDER_MARGIN_SECONDS = 0.1
 
 
 def expected_verdicts(
@@ -30,6 +32,7 @@ def expected_verdicts(
     tracks = {
         region: region_state_track(requests[region], log, interpretation, now) for region in regions
     }
+    joined_at = join_times(requests, interpretation)
     revoked_at = {
         region: interpretation.effective_time(call)
         for region, call in installation.revocations.items()
@@ -43,7 +46,7 @@ def expected_verdicts(
             region
             for region in regions
             if is_assigned(region, settings)
-            and requests[region][0].at <= at < revoked_at.get(region, inf)
+            and joined_at[region] <= at < revoked_at.get(region, inf)
         ]
         votes = [tracks[region].at(at) for region in voters]
         state = quorum_verdict(votes, settings, interpretation)
@@ -58,8 +61,7 @@ def expected_verdicts(
 
     edit_times = [interpretation.effective_time(revision.api_call) for revision in log.revisions]
     change_times = [at for track in tracks.values() for at in track.times]
-    first_checks = [region_requests[0].at for region_requests in requests.values()]
-    times = [*edit_times, *change_times, *first_checks, *revoked_at.values()]
+    times = [*edit_times, *change_times, *joined_at.values(), *revoked_at.values()]
 
     unconfirmed_outage_track = StateTrack.sampled(
         times, lambda at: "up" if verdict_at(at, False) == verdict_at(at, True) else "down"
@@ -75,6 +77,19 @@ def expected_verdicts(
     return StateTrack.sampled(
         times, lambda at: verdict_at(at, any(span.contains(at) for span in long_failures))
     )
+
+
+def join_times(
+    requests: Mapping[str, Sequence[Request]], interpretation: Interpretation
+) -> dict[str, float]:
+    """Returns when each region gets its vote, which is at its first check.
+
+    Another region's failure may have started just before that check, but arrived just after it.
+    """
+    first_checks = {region: own_requests[0].at for region, own_requests in requests.items()}
+    margin = REORDER_MARGIN_SECONDS if interpretation is Interpretation.LATE else 0
+    earliest = min(first_checks.values(), default=0)
+    return {region: at + margin if at > earliest else at for region, at in first_checks.items()}
 
 
 def is_assigned(region: str, settings: MonitorSettings) -> bool:

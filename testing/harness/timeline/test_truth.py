@@ -73,6 +73,14 @@ class HttpMonitors(TestCase):
             Bounds(3, 3),
         )
 
+    def test_region_that_joins_as_a_quorum_fails_may_be_too_late(self) -> None:
+        def seconds_down(new_region: str) -> Bounds:
+            log = log_from_pattern(a="..xxxxx..", b="....xxx..", c=".........", d=new_region)
+            return seconds_in_state("down", log, 9)
+
+        self.assertEqual(seconds_down("   ......"), Bounds(0, 0))
+        self.assertEqual(seconds_down("    ....."), Bounds(0, 4.1 - 4))
+
     def test_numeric_quorum_is_not_lowered(self) -> None:
         self.assertEqual(
             seconds_in_state("down", log_from_pattern(replace(SETTINGS, quorum=2), a="..xxx.."), 7),
