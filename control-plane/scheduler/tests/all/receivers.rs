@@ -326,14 +326,18 @@ async fn reminder_after_server_downtime_waits_for_fresh_failure() {
         api.env.deliver_and_advance(2 * MINUTE).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
+        // The fixture backdates results slightly, so leave a second on each side of the restart.
+        let resumed_at = now - TimeDelta::from_secs(1);
+        let sql = "UPDATE region_states SET observed_at = $1";
+        tx.execute(sql, params![resumed_at - TimeDelta::from_secs(1)]).await.unwrap();
         tx.execute("DELETE FROM presence", params![]).await.unwrap();
-        for seen_at in [now - 2 * MINUTE, now - TimeDelta::from_millis(1)] {
+        for seen_at in [now - 2 * MINUTE, resumed_at] {
             presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), seen_at).await.unwrap();
         }
         // Move the gateway's heartbeat into the future, so that it stays live however long the test
         // takes.
         let sql = "UPDATE presence SET heard_at = heard_at + 600000 WHERE since = $1";
-        tx.execute(sql, params![now - TimeDelta::from_millis(1)]).await.unwrap();
+        tx.execute(sql, params![resumed_at]).await.unwrap();
         tx.commit().await.unwrap();
 
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
