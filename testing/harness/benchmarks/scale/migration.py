@@ -5,8 +5,10 @@ The first attempt is killed, and the source database changes before the second a
 
 import difflib
 import hashlib
+import sqlite3
 import subprocess
 import time
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -91,6 +93,16 @@ def create_sample_resources(installation: Installation) -> str:
     ping_path = str(urlsplit(api.call("GET", f"monitors/{heartbeat_id}/heartbeat")["url"]).path)
     assert api.responds_ok(ping_path)
     return ping_path
+
+
+def wait_for_recorded_uptime(file: Path, at: float) -> None:
+    """Waits until the control plane has recorded that it was running at the given time.
+
+    After a kill, the time since the last record counts as downtime, which `explain` reports.
+    """
+    sql = "SELECT 1 FROM presence WHERE role = 'api' AND heard_at > ?"
+    with closing(sqlite3.connect(file)) as database:
+        wait_for("recorded uptime", lambda: database.execute(sql, [at * 1_000]).fetchall())
 
 
 def interrupt_migration(installation: Installation, url: str) -> None:
@@ -183,9 +195,11 @@ def run(
         control_plane.configure(sqlite_settings)
         start_api_role(installation)
         ping_path = create_sample_resources(installation)
+        range_end = time.time()
+        wait_for_recorded_uptime(file, range_end)
         responses_before = {
             path: fetch_normalised_response(installation.api, path)
-            for path in list_get_urls(installation.api, time.time() - days * DAY, time.time())
+            for path in list_get_urls(installation.api, range_end - days * DAY, range_end)
         }
         # Kill the control plane instead of stopping it cleanly. The latest rows then exist only in
         # SQLite's write-ahead log, and the migration must still copy them.
@@ -213,7 +227,7 @@ def run(
                     n=0,
                 )
             ):
-                differences.append(f"GET {path} is the same: {' '.join(lines[2:20])}")
+                differences.append(f"GET {path} changed: {' '.join(lines[2:20])}")
 
         print(f"compared {len(responses_before)} answers", flush=True)
         control_plane.stop(kill=False)
