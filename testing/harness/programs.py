@@ -5,6 +5,7 @@ import os
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,16 @@ def clean_environment() -> dict[str, str]:
     They would override the config file.
     """
     return {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
+
+
+def child_pids(pid: int) -> list[int]:
+    """Returns the IDs of a process's children, including those that it has yet to reap."""
+    children: list[int] = []
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        # Idle threads can exit at any time.
+        with suppress(FileNotFoundError, ProcessLookupError):
+            children += map(int, (thread / "children").read_text().split())
+    return children
 
 
 class Program:

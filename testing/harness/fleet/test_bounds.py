@@ -3,7 +3,9 @@
 import base64
 import json
 import resource
-from pathlib import Path
+
+from harness.clock import wait_for
+from harness.programs import child_pids
 
 from .case import FleetCase
 
@@ -52,9 +54,9 @@ class ResourceLimits(FleetCase):
         )
         self.assertEqual(status, 422, body[:300])
         self.assertIn("too large to upload", body)
-        tasks = Path(f"/proc/{self.control_plane.pid}/task").glob("*/children")
         self.assertEqual(self.upload_import("gatus", gatus_config("[STATUS] == 200"))[0], 200)
-        self.assertEqual("".join(task.read_text() for task in tasks), "")
+        # On a busy machine, the first process times out, and is reaped in the background.
+        wait_for("the import processes to exit", lambda: not child_pids(self.control_plane.pid))
 
     def test_long_path_and_doubling_labels_are_left_out(self):
         status, body = self.upload_import("gatus", gatus_config("[BODY]" + ".a" * 50_000 + " == 1"))

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from harness.api import OWNER_CREDENTIALS
 from harness.clock import wait_for
-from harness.programs import clean_environment
+from harness.programs import child_pids, clean_environment
 
 from .case import BIN_DIR, TIMEOUT, FleetCase
 from .shell import ShellCase
@@ -82,14 +82,9 @@ class OneHostCommand(FleetCase):
         return connection.getresponse().status
 
     def agent_pid(self, process):
-        children = [
-            pid
-            for file in Path(f"/proc/{process.pid}/task").glob("*/children")
-            for pid in file.read_text().split()
-        ]
         return next(
-            int(pid)
-            for pid in children
+            pid
+            for pid in child_pids(process.pid)
             if b"hyperverge-agent" in Path(f"/proc/{pid}/cmdline").read_bytes()
         )
 
