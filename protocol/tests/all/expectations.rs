@@ -340,8 +340,10 @@ fn config_sections_of_another_monitor_kind_are_rejected() {
     for (section, value, supported_kind) in sections {
         for kind in Kind::ALL {
             let errors = errors_with_field(kind, section, "", &value);
-            let expected =
-                format!("{section} is only supported for {} checks", supported_kind.as_str());
+            let expected = format!(
+                "{section} has options that are only supported for {} checks",
+                supported_kind.as_str()
+            );
             assert_eq!(
                 errors.contains(&expected),
                 kind != supported_kind,

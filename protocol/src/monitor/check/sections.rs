@@ -9,7 +9,7 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require(
             kind == spec.kind || !(kind.info().has_options)(spec),
             kind.as_str(),
-            format!("is only supported for {} checks", kind.as_str()),
+            format!("has options that are only supported for {} checks", kind.as_str()),
         );
     }
 }
