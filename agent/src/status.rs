@@ -140,7 +140,8 @@ impl std::fmt::Display for StatusReport {
             None => writeln!(f, "link      not connected")?,
         }
         writeln!(f, "monitors  {}", self.monitors)?;
-        write!(f, "results   {} batches pending", self.waiting_batches)?;
+        let noun = if self.waiting_batches == 1 { "batch" } else { "batches" };
+        write!(f, "results   {} {noun} pending", self.waiting_batches)?;
         if let Some(seconds) = self.acknowledged_seconds_ago {
             write!(f, "; last delivered {seconds}s ago")?;
         }
