@@ -66,6 +66,7 @@ fn build_message(
         opening_id: None,
         reference: None,
         subscription: None,
+        time_zone: None,
     }
 }
 

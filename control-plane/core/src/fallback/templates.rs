@@ -135,6 +135,7 @@ impl ChannelTemplates<'_> {
             opening_id: None,
             reference: None,
             subscription: None,
+            time_zone: None,
         }
     }
 

@@ -40,11 +40,15 @@ pub fn localise_times(message: &mut Message, zone_name: &str) {
     let lists = notes.iter_mut().chain(regions).chain(members);
     let facts = facts.iter_mut().filter(|fact| !fact.is_quotation());
     for text in [headline, lead].into_iter().chain(lists).chain(facts.map(|fact| &mut fact.text)) {
-        *text = text
-            .split_inclusive(UTC_SUFFIX)
-            .map(|part| convert_trailing_time(part, &zone).unwrap_or_else(|| part.to_owned()))
-            .collect();
+        *text = localise_text(text, &zone);
     }
+}
+
+/// Converts every UTC time in `text` to `zone`.
+pub(super) fn localise_text(text: &str, zone: &TimeZone) -> String {
+    text.split_inclusive(UTC_SUFFIX)
+        .map(|part| convert_trailing_time(part, zone).unwrap_or_else(|| part.to_owned()))
+        .collect()
 }
 
 /// Converts the UTC time at the end of `part` to `zone`. Returns `None` if `part` doesn't end with

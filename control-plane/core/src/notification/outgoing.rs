@@ -22,6 +22,8 @@ pub struct OutgoingMessage {
     pub content: Content,
     /// The human-readable form of `content`.
     pub message: Message,
+    /// The time zone of the `since` and `until` placeholders. Defaults to UTC.
+    pub time_zone: Option<String>,
     /// The ID of the delivery that first notified this recipient of the incident.
     pub opening_id: Option<DeliveryId>,
     /// The provider's identifier for an earlier message about this incident, from

@@ -65,7 +65,24 @@ pub(super) fn sample_message(kind: NoticeKind, now: Timestamp) -> OutgoingMessag
         opening_id: None,
         reference: None,
         subscription: None,
+        time_zone: None,
     }
+}
+
+/// Returns a message in which every optional webhook field is present.
+pub(super) fn message_with_optional_fields() -> OutgoingMessage {
+    let mut outgoing = sample_message(NoticeKind::Resolved, Timestamp::UNIX_EPOCH);
+    if let Content::Notice(notice, context) = &mut outgoing.content {
+        notice.title = Some("Checkout".to_owned());
+        notice.is_start_uncertain = true;
+        if let Some(end) = &mut notice.end {
+            end.is_duration_uncertain = true;
+            end.is_down_again = true;
+            end.failing_regions = vec!["eu-west".to_owned()];
+        }
+        context.replayed = true;
+    }
+    outgoing
 }
 
 pub(crate) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {

@@ -7,11 +7,13 @@
 use super::channels::{format_lists, format_summary, webhook_data};
 use super::headline::{describe_extent, format_downtime};
 use super::limits::MAX_TEMPLATE_CHARS;
+use super::local_time::localise_text;
 use super::message::{format_start, outage_span, sanitise_line};
+use super::repeat::find_time_zone;
 use super::{Content, Fact, Notice, NoticeKind, OutgoingMessage, sample};
-use crate::time::Timestamp;
-use crate::time_text::format_utc;
+use crate::time_text::format_time;
 use hyperverge_protocol::problem::FieldProblem;
+use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -38,7 +40,7 @@ impl Templates {
             let template = template.as_ref()?;
             let message = match template.chars().nth(MAX_TEMPLATE_CHARS) {
                 Some(_) => format!("must have at most {MAX_TEMPLATE_CHARS} characters"),
-                None => render_text(template, &samples).err()?,
+                None => validate_placeholders(template, &samples)?,
             };
             Some(FieldProblem::new(format!("templates.{field}"), message))
         };
@@ -58,7 +60,7 @@ impl Templates {
 
         let values = placeholder_values(outgoing);
         let render = |template: &Option<String>| {
-            let text = render_text(template.as_ref()?, &values).ok()?;
+            let text = render_text(template.as_ref()?, &values);
             Some(text.trim().to_owned()).filter(|text| !text.is_empty())
         };
 
@@ -83,7 +85,9 @@ pub(super) fn placeholder_values(outgoing: &OutgoingMessage) -> Value {
         Content::Test { at } => {
             let headline = &outgoing.message.headline;
             let lead = &outgoing.message.lead;
-            let mut values = placeholder_values(&sample::sample_message(NoticeKind::Opened, *at));
+            let mut sample = sample::sample_message(NoticeKind::Opened, *at);
+            sample.time_zone.clone_from(&outgoing.time_zone);
+            let mut values = placeholder_values(&sample);
             values["headline"] = json!(headline);
             values["summary"] = json!(lead);
             values["details"] = json!(lead);
@@ -92,11 +96,12 @@ pub(super) fn placeholder_values(outgoing: &OutgoingMessage) -> Value {
     };
 
     let (since, until) = outage_span(&notice);
+    let zone = outgoing.time_zone.as_deref().and_then(find_time_zone).unwrap_or(TimeZone::UTC);
     let message = &outgoing.message;
     values["response"] = json!(message.fact(Fact::RESPONSE));
     values["event"] = json!(notice.kind);
-    values["since"] = json!(format_start(&notice, since));
-    values["until"] = json!(until.map(format_utc));
+    values["since"] = json!(localise_text(&format_start(&notice, since), &zone));
+    values["until"] = json!(until.map(|until| format_time(until, &zone)));
     values["lasted"] = json!(format_downtime(&notice));
     values["where"] = json!(describe_extent(&notice));
     values["failing"] = json!(failing_region_names(&notice));
@@ -113,7 +118,7 @@ fn failing_region_names(notice: &Notice) -> String {
 
 /// Returns a sample value for every supported placeholder.
 fn sample_values() -> Value {
-    placeholder_values(&sample::sample_message(NoticeKind::Resolved, Timestamp::UNIX_EPOCH))
+    placeholder_values(&sample::message_with_optional_fields())
 }
 
 /// Validates a JSON template, returning an error message if it is invalid.
@@ -126,19 +131,27 @@ pub(super) fn validate_json_template(template: &str) -> Option<String> {
     let samples = sample_values();
     let mut problem = None;
     map_strings(json, &mut |text| {
-        let rendered = render_value(text, &samples);
-        rendered.unwrap_or_else(|error| {
-            problem.get_or_insert(error);
-            Value::Null
-        })
+        problem = problem.take().or_else(|| validate_placeholders(text, &samples));
+        Value::Null
     });
     problem
 }
 
-/// Renders a JSON template. Placeholders that this version doesn't recognise become `null`.
+/// Returns an error message for the first placeholder that is unclosed or unknown.
+fn validate_placeholders(template: &str, samples: &Value) -> Option<String> {
+    template.split("{{").skip(1).find_map(|rest| {
+        let Some((name, _)) = rest.split_once("}}") else {
+            return Some("has a placeholder with no closing `}}`".to_owned());
+        };
+        let is_unknown = lookup_placeholder(name, samples).is_none();
+        is_unknown.then(|| unknown_placeholder_error(name.trim(), samples))
+    })
+}
+
+/// Renders a JSON template.
 pub(super) fn render_json(template: &str, values: &Value) -> Value {
     let json = serde_json::from_str(template).unwrap_or_default();
-    map_strings(json, &mut |text| render_value(text, values).unwrap_or_default())
+    map_strings(json, &mut |text| render_value(text, values))
 }
 
 fn map_strings(json: Value, transform: &mut dyn FnMut(&str) -> Value) -> Value {
@@ -152,24 +165,24 @@ fn map_strings(json: Value, transform: &mut dyn FnMut(&str) -> Value) -> Value {
     }
 }
 
-fn render_value(template: &str, values: &Value) -> Result<Value, String> {
+fn render_value(template: &str, values: &Value) -> Value {
     let sole_placeholder =
         template.trim().strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
-    match sole_placeholder.filter(|name| !name.contains("{{")) {
-        Some(name) => lookup_placeholder(name, values).cloned(),
-        None => render_text(template, values).map(Value::String),
+    match sole_placeholder.filter(|name| !name.contains('}')) {
+        Some(name) => lookup_placeholder(name, values).cloned().unwrap_or_default(),
+        None => Value::String(render_text(template, values)),
     }
 }
 
-/// Renders a text template, or returns a validation message if the template is invalid.
-fn render_text(template: &str, values: &Value) -> Result<String, String> {
+/// Renders a text template. Fields that the notification omits render as empty.
+fn render_text(template: &str, values: &Value) -> String {
     let mut text = String::with_capacity(template.len());
     let mut rest = template;
-    while let Some((before, after)) = rest.split_once("{{") {
-        let (name, after) =
-            after.split_once("}}").ok_or("has a placeholder with no closing `}}`")?;
+    while let Some((before, after)) = rest.split_once("{{")
+        && let Some((name, after)) = after.split_once("}}")
+    {
         text.push_str(before);
-        match lookup_placeholder(name, values)? {
+        match lookup_placeholder(name, values).unwrap_or(&Value::Null) {
             Value::Null => {}
             // `details` is built from lines that are already sanitised, so keep its line breaks.
             Value::String(value) if name.trim() == "details" => text.push_str(value),
@@ -183,29 +196,20 @@ fn render_text(template: &str, values: &Value) -> Result<String, String> {
     }
 
     text.push_str(rest);
-    Ok(text)
+    text
 }
 
-/// Looks up the value of a dotted placeholder such as `subject.name`.
-fn lookup_placeholder<'a>(name: &str, values: &'a Value) -> Result<&'a Value, String> {
-    static ABSENT: Value = Value::Null;
+/// Looks up the value of a dotted placeholder such as `subject.name`. Returns `None` if there is no
+/// such field.
+fn lookup_placeholder<'a>(name: &str, values: &'a Value) -> Option<&'a Value> {
     let name = name.trim();
-    let mut current = values;
-    for part in name.split('.') {
-        current = match current {
-            // Missing values aren't errors here, because `group` may be null and labels differ
-            // between monitors.
-            Value::Null => return Ok(&ABSENT),
-            Value::Object(fields) if name.starts_with("labels.") && !fields.contains_key(part) => {
-                return Ok(&ABSENT);
-            }
-            Value::Array(items) => {
-                part.parse().ok().and_then(|index: usize| items.get(index)).unwrap_or(&ABSENT)
-            }
-            other => other.get(part).ok_or_else(|| unknown_placeholder_error(name, values))?,
-        };
-    }
-    Ok(current)
+    name.split('.').try_fold(values, |current, part| match current {
+        // Any name may follow a null value such as `group`, and labels differ between monitors.
+        Value::Null => Some(&Value::Null),
+        Value::Object(_) if name.starts_with("labels.") => Some(&current[part]),
+        Value::Array(_) => Some(part.parse().map_or(&Value::Null, |index: usize| &current[index])),
+        other => other.get(part),
+    })
 }
 
 fn unknown_placeholder_error(name: &str, values: &Value) -> String {
@@ -249,6 +253,35 @@ mod tests {
         let default_message = sample::sample_message(NoticeKind::Opened, ts(0)).message;
         let message = render_message("{{until}}", " {{group.title}} ", |_| {});
         assert_eq!(message, default_message);
+    }
+
+    #[test]
+    fn optional_webhook_fields_are_empty_when_omitted() {
+        let text = "Alert{{start_uncertain}}{{duration_uncertain}}{{is_down_again}}\
+                    {{late_by_seconds}}{{incident_now.state}}{{end.failing_regions}}";
+        let message = render_message("Alert {{title}}", text, |_| {});
+        assert_eq!([message.headline, message.lead], ["Alert", "Alert"]);
+
+        let message = render_message("Alert {{title}}", "", |notice| {
+            notice.title = Some("Checkout".into());
+        });
+        assert_eq!(message.headline, "Alert Checkout");
+    }
+
+    #[test]
+    fn omitted_nested_field_keeps_rest_of_json_string() {
+        let values = json!({ "group": { "count": 3 } });
+        let template = r#"["{{group.count}} failing{{group.news}}", "{{group.news}}"]"#;
+        assert_eq!(validate_json_template(template), None);
+        assert_eq!(render_json(template, &values), json!(["3 failing", null]));
+    }
+
+    #[test]
+    fn times_use_channel_time_zone() {
+        let mut outgoing = sample::sample_message(NoticeKind::Resolved, ts(0));
+        outgoing.time_zone = Some("Asia/Tokyo".into());
+        let body = render_json(r#"["{{since}}", "{{until}}"]"#, &placeholder_values(&outgoing));
+        assert_eq!(body, json!(["1 Jan 1970, 08:58 JST", "1 Jan 1970, 09:00 JST"]));
     }
 
     #[test]

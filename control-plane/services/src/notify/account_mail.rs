@@ -142,6 +142,7 @@ async fn deliver(
         opening_id: None,
         reference: None,
         subscription: None,
+        time_zone: None,
     };
 
     let send = Box::pin(sender.send(&outgoing_message, progress));

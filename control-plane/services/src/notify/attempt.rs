@@ -123,6 +123,7 @@ impl Attempt {
             opening_id,
             reference,
             subscription: None,
+            time_zone: channel.time_zone.clone(),
         };
 
         let channel_key = (delivery.organisation_id, delivery.channel_id);

@@ -80,6 +80,7 @@ async fn send_to_recipient(
         opening_id: None,
         reference: None,
         subscription: None,
+        time_zone: channel.time_zone.clone(),
     };
 
     let send_future = senders.send(

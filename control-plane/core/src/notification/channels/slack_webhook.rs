@@ -169,6 +169,7 @@ mod tests {
             opening_id: None,
             reference: None,
             subscription: None,
+            time_zone: None,
         };
         let Payload::Http(request) = config().payload(&outgoing) else { panic!("no request") };
         assert_eq!(request.url, URL);

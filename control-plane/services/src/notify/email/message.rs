@@ -140,6 +140,7 @@ mod tests {
             opening_id: Some(DeliveryId::from_u128(3)),
             reference: None,
             subscription: None,
+            time_zone: None,
         }
     }
 

@@ -160,6 +160,7 @@ impl SubscriberMessage {
             opening_id: None,
             reference: None,
             subscription: Some(self.subscription),
+            time_zone: None,
         };
         senders.send_email(shared, organisation, &outgoing, &progress).await
     }
