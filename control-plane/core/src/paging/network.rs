@@ -28,8 +28,13 @@ pub fn network_prefix(address: &str) -> Option<String> {
 }
 
 /// Returns `true` if a check that connected to `address` probably went through a proxy, which says
-/// nothing about where the target is. Results don't record that, but the port differs from the URL's.
+/// nothing about where the target is. Results don't record whether the agent used its own proxy,
+/// but the port then usually differs from the URL's.
 pub fn is_proxy_address(address: &str, spec: &MonitorSpec) -> bool {
+    if spec.http.proxy.is_some() {
+        return true;
+    }
+
     let target_port = parse_url(&spec.target).ok().and_then(|url| url.port_or_known_default());
     let port = address.parse().ok().map(|socket: SocketAddr| socket.port());
     port.zip(target_port)
@@ -49,5 +54,15 @@ mod tests {
         assert_eq!(network_prefix("[2001:db8:1:2::3]:443"), network_prefix("2001:db8:1::"));
         assert_eq!(network_prefix("edge.example.com"), None);
         assert_eq!(network_prefix("127.0.0.1:8080"), None);
+    }
+
+    #[test]
+    fn monitor_proxy_is_recognised_on_web_port() {
+        let json = br#"{"name": "shop", "target": "https://shop.example.com/"}"#;
+        let mut spec = MonitorSpec::from_json(json).unwrap();
+        assert!(!is_proxy_address("192.0.2.7:443", &spec));
+
+        spec.http.proxy = Some("https://proxy.example.com".into());
+        assert!(is_proxy_address("192.0.2.7:443", &spec));
     }
 }
