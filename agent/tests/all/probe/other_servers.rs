@@ -43,6 +43,14 @@ async fn domain_check_ignores_non_rdap_responses() {
 }
 
 #[tokio::test]
+async fn websocket_upgrade_rejected_over_http_1_0_reports_status() {
+    let server = Server::with_handler(|_| b"HTTP/1.0 503 Unavailable\r\n\r\n".to_vec()).await;
+    let observation = check(&server.url("/"), json!({ "kind": "websocket" })).await;
+    assert_failed(&observation, Reason::Status);
+    assert!(observation.message.to_string().contains("HTTP 503"), "{observation:?}");
+}
+
+#[tokio::test]
 async fn oversized_websocket_message_is_searched_up_to_size_limit() {
     let server = Server::with_handler(|request| {
         let accept = derive_accept_key(header(request, "sec-websocket-key").unwrap().as_bytes());

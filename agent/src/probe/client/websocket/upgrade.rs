@@ -93,8 +93,10 @@ fn validate_response(
     let head = String::from_utf8_lossy(conn.response()).into_owned();
     let mut lines = head.split("\r\n");
     let status_line = lines.next().unwrap_or_default();
-    let status =
-        status_line.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
+    let status = ["HTTP/1.1 ", "HTTP/1.0 "]
+        .iter()
+        .find_map(|version| status_line.strip_prefix(version))
+        .map(|rest| rest.get(..3).unwrap_or_default());
     let headers = lines.filter_map(|line| line.split_once(':'));
     let values = |header_name: &'static str| {
         let matching_headers =
@@ -106,7 +108,8 @@ fn validate_response(
         challenges.get_or_init(|| values("www-authenticate").collect::<Vec<_>>().join(", "));
     }
     match status {
-        Some("101") => {}
+        Some("101") if status_line.starts_with("HTTP/1.1") => {}
+        Some("101") | None => return Err(unexpected_response(conn, "")),
         Some(status) => {
             let message = format!(
                 "{} returned HTTP {status} instead of upgrading to WebSocket",
@@ -114,7 +117,6 @@ fn validate_response(
             );
             return Err(Failure::target(Reason::Status, message));
         }
-        None => return Err(unexpected_response(conn, "")),
     }
 
     let expected_accept = derive_accept_key(key.as_bytes());
