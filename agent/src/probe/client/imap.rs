@@ -2,6 +2,7 @@
 
 use super::{
     Client, Dialogue, find_line, has_received_greeting, login_rejected, unexpected_response,
+    unsupported,
 };
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
@@ -12,6 +13,9 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{MonitorSpec, StartTls};
 use hyperverge_protocol::outcome::Observation;
 use hyperverge_protocol::probes::imap;
+
+/// The response codes that blame the server rather than the credentials (RFC 5530).
+const SERVER_ERROR_CODES: [&str; 4] = ["[UNAVAILABLE]", "[LIMIT]", "[INUSE]", "[SERVERBUG]"];
 
 /// An IMAP client, holding any credentials in `AUTHENTICATE PLAIN` encoding.
 #[derive(Debug)]
@@ -56,13 +60,41 @@ impl Dialogue for Imap {
             Some(text) => Some(Err(text.to_owned())),
             None => line.starts_with('+').then_some(Ok(())),
         };
-        find_line(conn, deadline, parse_continuation)
-            .await?
-            .map_err(|text| login_rejected(conn, &imap::LOGIN, &text))?;
+        if let Err(text) = find_line(conn, deadline, parse_continuation).await? {
+            if !is_server_error(&text) && lacks_plain_authentication(conn, deadline).await {
+                return Err(unsupported(conn, "an authentication method other than PLAIN"));
+            }
+            return Err(login_failure(conn, &text));
+        }
+
         conn.send(format!("{credentials}\r\n").as_bytes(), deadline).await?;
-        read_tagged_response("b ", conn, deadline)
-            .await?
-            .map_err(|text| login_rejected(conn, &imap::LOGIN, &text))
+        read_tagged_response("b ", conn, deadline).await?.map_err(|text| login_failure(conn, &text))
+    }
+}
+
+/// Returns `true` if the server lists its capabilities, and `AUTH=PLAIN` isn't among them.
+async fn lacks_plain_authentication(
+    conn: &mut Conversation<'_>,
+    deadline: &mut Deadline<'_>,
+) -> bool {
+    conn.send(b"c CAPABILITY\r\n", deadline).await.is_ok()
+        && matches!(read_tagged_response("c ", conn, deadline).await, Ok(Ok(())))
+        && !String::from_utf8_lossy(conn.response())
+            .split_whitespace()
+            .any(|capability| capability.eq_ignore_ascii_case("AUTH=PLAIN"))
+}
+
+fn is_server_error(text: &str) -> bool {
+    text.split_whitespace()
+        .nth(1)
+        .is_some_and(|code| SERVER_ERROR_CODES.iter().any(|known| known.eq_ignore_ascii_case(code)))
+}
+
+fn login_failure(conn: &Conversation<'_>, text: &str) -> Failure {
+    if is_server_error(text) {
+        unexpected_response(conn, text)
+    } else {
+        login_rejected(conn, &imap::LOGIN, text)
     }
 }
 

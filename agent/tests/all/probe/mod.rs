@@ -19,6 +19,7 @@ mod headers;
 mod hostile;
 mod http2;
 mod http3;
+mod imap;
 #[cfg(target_os = "linux")]
 mod mysql;
 mod name_server;
