@@ -1,7 +1,7 @@
 //! Decides whether a delivery is complete, retried or dead-lettered after each attempt.
 //!
 //! Retries follow [`backoff::delivery_delay`]: frequent for the first ten minutes, because
-//! notifications are urgent, and then spread over about three days, as in Standard Webhooks.
+//! notifications are urgent, and then spread over about four days, much as in Standard Webhooks.
 //! Permanent SMTP errors are retried too, but only for ten minutes, because a relay that is still
 //! being set up rejects everything.
 
