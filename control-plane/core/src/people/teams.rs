@@ -88,7 +88,8 @@ pub struct Denial {
 impl fmt::Display for Denial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Ownership { subject, team, field } = &self.ownership;
-        let owner = match (team.as_deref().filter(|team| *team != ANY), field) {
+        let owner = match (team.as_deref(), field) {
+            (Some(ANY), _) => "the organisation because it covers all teams".to_owned(),
             (Some(team), _) => format!("team {team}"),
             (None, Some(field)) => {
                 format!("the organisation because its `{field}` does not specify a team")
@@ -168,6 +169,13 @@ mod tests {
             assert_eq!(search.check_use(secret.clone()).is_ok(), can_use, "{team:?}");
             assert!(Permissions::Unrestricted.check_change(secret).is_ok());
         }
+    }
+
+    #[test]
+    fn denial_explains_that_resource_is_shared() {
+        let secret = Ownership::from_field("secret key".into(), Some(&ANY.to_owned()));
+        let denial = Permissions::Teams(names(&["search"])).check_change(secret).unwrap_err();
+        assert!(denial.to_string().contains("because it covers all teams"), "{denial}");
     }
 
     #[test]
