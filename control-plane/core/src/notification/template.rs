@@ -53,8 +53,11 @@ impl Templates {
 
     /// Replaces the message's default title and text. Templates that render to an empty string are
     /// ignored.
+    ///
+    /// Digests keep their default text, because a template would describe only their last incident.
     pub fn apply(&self, outgoing: &mut OutgoingMessage) {
-        if self.is_empty() || matches!(outgoing.content, Content::Test { .. }) {
+        let Content::Notice(notice, _) = &outgoing.content else { return };
+        if self.is_empty() || notice.digest.is_some() {
             return;
         }
 
@@ -221,7 +224,9 @@ fn unknown_placeholder_error(name: &str, values: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::notification::Message;
+    use crate::ids::IncidentId;
+    use crate::notification::pace::build_digest;
+    use crate::notification::{Message, compose};
     use crate::time::units::ts;
 
     fn render_message(title: &str, text: &str, modify: impl Fn(&mut Notice)) -> Message {
@@ -253,6 +258,26 @@ mod tests {
         let default_message = sample::sample_message(NoticeKind::Opened, ts(0)).message;
         let message = render_message("{{until}}", " {{group.title}} ", |_| {});
         assert_eq!(message, default_message);
+    }
+
+    #[test]
+    fn digest_lists_every_incident_despite_templates() {
+        let notices = [(1, "cart"), (2, "shop")].map(|(number, name)| {
+            let mut notice = sample::sample_notice(NoticeKind::Opened, ts(0));
+            notice.incident_id = IncidentId::from_u128(number);
+            notice.subject.name = name.into();
+            notice
+        });
+        let mut outgoing = sample::sample_message(NoticeKind::Opened, ts(0));
+        if let Content::Notice(notice, context) = &mut outgoing.content {
+            **notice = build_digest(&notices, 0).unwrap();
+            outgoing.message = compose(notice, None, context);
+        }
+
+        let template = Some("{{subject.name}} is {{verdict}}".to_owned());
+        Templates { title: template.clone(), text: template }.apply(&mut outgoing);
+        assert_eq!(outgoing.message.headline, "[SUMMARY] 2 open incidents");
+        assert_eq!(outgoing.message.members.len(), 2);
     }
 
     #[test]
