@@ -225,6 +225,7 @@ fn failing_monitor(number: u128) -> vantage::ObservedTarget {
                 observed_at: NOW,
             })
             .collect(),
+        stale_failures: Vec::new(),
     }
 }
 

@@ -167,6 +167,8 @@ struct TargetTimeline {
     /// When several agents last stopped failing together, if one of them is still failing.
     recovered_at: Option<Timestamp>,
     observations: BTreeMap<String, AgentObservation>,
+    /// The last observation of each agent that has no recent one.
+    stale_observations: BTreeMap<String, AgentObservation>,
 }
 
 impl TargetTimeline {
@@ -187,6 +189,7 @@ impl TargetTimeline {
             replayed_count: 0,
             recovered_at: None,
             observations: BTreeMap::new(),
+            stale_observations: BTreeMap::new(),
         }
     }
 
@@ -209,6 +212,7 @@ impl TargetTimeline {
             };
             let was_shared = self.failing_count() > 1;
             self.observations.insert(agent.clone(), observation);
+            self.stale_observations.remove(agent);
             self.recovered_at = was_shared
                 .then_some(observed_at)
                 .or(self.recovered_at)
@@ -219,8 +223,15 @@ impl TargetTimeline {
         let SampledMonitor { history, network } = &self.monitor;
         let spec = &history.revision_at(now).filter(|revision| revision.spec.enabled)?.spec;
         let stale_after = Thresholds::from_spec(spec).stale_after;
-        self.observations.retain(|_, observation| now - observation.observed_at <= stale_after);
-        let region_count = u32::try_from(history.regions_at(spec, now).len()).unwrap_or(u32::MAX);
+        self.stale_observations.extend(
+            self.observations.extract_if(.., |_, latest| now - latest.observed_at > stale_after),
+        );
+        let regions = history.regions_at(spec, now);
+        let stale_failures = regions
+            .iter()
+            .filter_map(|region| self.stale_observations.get(&region.assignment?.agent_id))
+            .filter(|observation| observation.failing_since.is_some());
+        let region_count = u32::try_from(regions.len()).unwrap_or(u32::MAX);
         Some(ObservedTarget {
             host: spec.connection_host().to_lowercase(),
             network: network.clone(),
@@ -228,6 +239,7 @@ impl TargetTimeline {
             // Nobody requested confirmation checks, so the peers kept to their schedules.
             peer_wait: peer_check_timeout(spec) + TimeDelta::from_std(spec.interval.0),
             observations: self.observations.values().cloned().collect(),
+            stale_failures: stale_failures.cloned().collect(),
         })
     }
 

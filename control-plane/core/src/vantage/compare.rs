@@ -24,16 +24,26 @@ pub(super) struct ComparedResult<'a> {
 type PeerObservation<'a> = (&'a AgentObservation, bool);
 
 impl<'a> ComparedResult<'a> {
-    /// Compares `observation` with the observations of `peers`.
+    /// Compares `observation` with the other agents' observations of `target`.
     fn new(
         target: &'a ObservedTarget,
         observation: &'a AgentObservation,
-        peers: &[PeerObservation<'_>],
+        trusted_agents: &BTreeSet<&str>,
         now: Timestamp,
     ) -> Self {
+        let is_trusted = |peer: &AgentObservation| trusted_agents.contains(peer.agent.as_str());
+        let peers = || target.observations.iter().filter(|peer| peer.agent != observation.agent);
+        // Missing results don't end an outage, but say nothing about one that starts later.
+        let stale_peers = target.stale_failures.iter().filter(|peer| {
+            let since = observation.failing_since;
+            since.is_some_and(|since| since - peer.observed_at <= target.peer_wait)
+        });
         let count = |expected: PeerResult| {
-            let results = peers.iter().map(|peer| classify_peer(target, observation, *peer, now));
-            results.filter(|result| *result == expected).count()
+            peers()
+                .chain(stale_peers.clone())
+                .map(|peer| classify_peer(target, observation, (peer, is_trusted(peer)), now))
+                .filter(|result| *result == expected)
+                .count()
         };
         let failing_peers = count(PeerResult::Failing);
         let healthy_peers = count(PeerResult::Healthy);
@@ -48,7 +58,7 @@ impl<'a> ComparedResult<'a> {
         Self {
             target,
             observation,
-            has_trusted_peer: peers.iter().any(|(_, trusted)| *trusted),
+            has_trusted_peer: peers().any(is_trusted),
             has_peer_evidence: failing_peers + healthy_peers > 0,
             is_contradicted: observation.failing_since.is_some()
                 && most_peers_are_healthy
@@ -187,12 +197,7 @@ impl<'a> FleetComparison<'a> {
 
         for target in &input.targets {
             for observation in &target.observations {
-                let peers =
-                    target.observations.iter().filter(|peer| peer.agent != observation.agent);
-                let peers =
-                    peers.map(|peer| (peer, reference_agents.contains(peer.agent.as_str())));
-                let result =
-                    ComparedResult::new(target, observation, &peers.collect::<Vec<_>>(), now);
+                let result = ComparedResult::new(target, observation, &reference_agents, now);
                 results_by_agent.entry(&observation.agent).or_default().0.push(result);
             }
         }

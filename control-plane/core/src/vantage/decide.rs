@@ -57,6 +57,16 @@ impl AssignmentState {
         Some(AgentObservation::new(self.agent_id.clone(), observation, self.confirmed_healthy_at))
     }
 
+    /// Returns the agent's latest observation, if it is a failure and is older than `stale_after`.
+    fn stale_failure(&self, stale_after: TimeDelta, now: Timestamp) -> Option<AgentObservation> {
+        if !self.is_failing() {
+            return None;
+        }
+        self.agent_observation(TimeDelta::MAX, now).filter(|observation| {
+            observation.failing_since.is_some() && now - observation.observed_at > stale_after
+        })
+    }
+
     fn last_observation(&self, stale_after: TimeDelta, now: Timestamp) -> Option<LastObservation> {
         let monitor_region = MonitorRegion {
             region: String::new(),
@@ -206,7 +216,11 @@ impl FleetSnapshot {
                 quorum: self.quorum_size(spec),
                 peer_wait: peer_check_timeout(spec),
                 observations: current_assignments
+                    .clone()
                     .filter_map(|entry| entry.agent_observation(stale_after, now))
+                    .collect(),
+                stale_failures: current_assignments
+                    .filter_map(|entry| entry.stale_failure(stale_after, now))
                     .collect(),
             })
         };

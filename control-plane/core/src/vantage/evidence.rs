@@ -39,7 +39,9 @@ impl TrustInput {
         let omitted_count = targets.len().saturating_sub(limit);
         targets.truncate(limit);
 
-        let observations = targets.iter().flat_map(|target| &target.observations);
+        let observations = targets
+            .iter()
+            .flat_map(|target| target.observations.iter().chain(&target.stale_failures));
         let observers: BTreeSet<&str> =
             observations.map(|observation| observation.agent.as_str()).collect();
         let is_relevant = |agent: &&Agent| {

@@ -22,6 +22,7 @@
 //!   failure, because the next check may see the recovery too.
 //! - A distrusted agent's failures still count if they started at the same time. Without this rule,
 //!   one healthy region could cause each failing region to be distrusted in turn.
+//! - An agent that stops reporting still confirms the failures that it shared with other agents.
 //!
 //! Targets are *unrelated* if they share neither a network nor a registered domain, so that one
 //! provider's outage isn't blamed on the agent. If all monitors belong to one or two domains, their
@@ -169,6 +170,10 @@ pub struct ObservedTarget {
     pub peer_wait: TimeDelta,
     #[serde(rename = "seats")]
     pub observations: Vec<AgentObservation>,
+    /// The last failures of assigned agents that have no recent result. These only confirm other
+    /// agents' failures.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stale_failures: Vec<AgentObservation>,
 }
 
 /// Returns how long it takes, after a failure starts, for all other agents to check the target.

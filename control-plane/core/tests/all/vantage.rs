@@ -34,6 +34,7 @@ fn fleet_input(fails: impl Fn(usize, usize) -> bool) -> TrustInput {
                 quorum: 2,
                 peer_wait: ms(25_000),
                 observations: (0..agents.len()).map(|agent| observation(agent, site)).collect(),
+                stale_failures: Vec::new(),
             })
             .collect(),
         open_incidents: BTreeSet::new(),

@@ -15,4 +15,5 @@ mod restarts;
 mod rewording;
 mod scenarios;
 mod seeds;
+mod stopped_agents;
 mod strict;
