@@ -33,13 +33,13 @@ use hyperverge_control_scheduler::{TaskContext, presence, upkeep};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{Store, StoreError, leases, organisations, sealing};
-use hyperverge_logging::{error, info, warn};
 use std::sync::Arc;
 use tasks::Tasks;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
 
 /// Runs the control plane until `stop` is cancelled, normally by the caller's signal handler.
 /// Reloads the configuration on each SIGHUP.

@@ -16,13 +16,13 @@ use hyperverge_control_plane::backup::{self, commands};
 use hyperverge_control_plane::{app, generation, limits, rotation, server, startup, tenants};
 use hyperverge_control_services::secrets::load_settings;
 use hyperverge_control_store::Store;
-use hyperverge_logging::{info, warn};
 use rand::RngExt;
 use std::io::{BufRead, IsTerminal, Read, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
 
 /// Exit code after a second signal, following the shell convention for termination by SIGINT.
 const FORCED_EXIT_CODE: i32 = 130;

@@ -12,13 +12,13 @@ use hyperverge_control_base::settings::{
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::hosting::CertificateStatus;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
 use std::sync::Arc;
 use tokio::signal::unix::Signal;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
 
 const CERTIFICATE_RENEWED_MESSAGE: &str = "TLS certificate reloaded";
 

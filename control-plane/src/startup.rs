@@ -59,7 +59,7 @@ impl ValidatedConfig {
     /// Logs the configured settings that have no effect.
     pub fn log_warnings(&self) {
         for warning in &self.sources.warnings {
-            hyperverge_logging::warn!("{warning}");
+            tracing::warn!("{warning}");
         }
     }
 }

@@ -12,7 +12,7 @@ x-hardened: &hardened
 
 x-agent: &agent
   <<: *hardened
-  image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-agent:${HYPERVERGE_VERSION:-0.6.0}
+  image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-agent:${HYPERVERGE_VERSION:-0.7.0}
   environment:
     # Private networks that checks may connect to. Passed through from your shell, if set.
     HYPERVERGE_EGRESS__ALLOW:
@@ -24,7 +24,7 @@ x-agent: &agent
 services:
   control-plane:
     <<: *hardened
-    image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-control-plane:${HYPERVERGE_VERSION:-0.6.0}
+    image: ${HYPERVERGE_REGISTRY:-localhost/}hyperverge-control-plane:${HYPERVERGE_VERSION:-0.7.0}
     environment:
       # The URL for the console and notification links, and the address that agents on this network connect to.
       HYPERVERGE_SERVER__PUBLIC_URL: ${HYPERVERGE_PUBLIC_URL:-http://127.0.0.1:4000}

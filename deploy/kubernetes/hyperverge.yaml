@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
     app.kubernetes.io/component: control-plane
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -33,7 +33,7 @@ metadata:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
     app.kubernetes.io/component: agent
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -53,7 +53,7 @@ metadata:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
     app.kubernetes.io/component: control-plane
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -74,7 +74,7 @@ metadata:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
     app.kubernetes.io/component: control-plane
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   type: ClusterIP
@@ -96,7 +96,7 @@ metadata:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
     app.kubernetes.io/component: control-plane
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   serviceName: hyperverge-control-plane
@@ -113,7 +113,7 @@ spec:
         app.kubernetes.io/name: hyperverge
         app.kubernetes.io/instance: hyperverge
         app.kubernetes.io/component: control-plane
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
     spec:
       automountServiceAccountToken: false
@@ -141,7 +141,7 @@ spec:
             weight: 100
       containers:
         - name: control-plane
-          image: hyperverge-control-plane:0.6.0
+          image: hyperverge-control-plane:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

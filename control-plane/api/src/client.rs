@@ -10,10 +10,10 @@ use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::client_address::{
     Network, ProxyHeaders, client_address, forwarded_hosts,
 };
-use hyperverge_logging::warn;
 use hyperverge_protocol::egress::Cidr;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Once;
+use tracing::warn;
 
 const X_FORWARDED_FOR: &str = "x-forwarded-for";
 const X_FORWARDED_HOST: &str = "x-forwarded-host";

@@ -12,7 +12,7 @@ use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, LINK
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use hyperverge_control_services::spans::RequestSpan;
 use hyperverge_control_services::status::{BADGE_CONTENT_TYPE, PagePolicy};
-use hyperverge_logging::{Instrument, debug, error, info_span, warn};
+use tracing::{Instrument, debug, error, info_span, warn};
 use uuid::Uuid;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");

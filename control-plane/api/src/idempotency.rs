@@ -26,10 +26,10 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::idempotency::{self, StoredResponse};
 use hyperverge_control_store::{StoreError, Tx, teams};
-use hyperverge_logging::{Instrument, warn};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::convert::Infallible;
+use tracing::{Instrument, warn};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");

@@ -7,9 +7,9 @@ use crate::limits::{
 use hyperverge_control_core::ids::{ApiTokenId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{Store, StoreError, api_tokens};
-use hyperverge_logging::warn;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use tracing::warn;
 
 /// The tokens whose use is being written, so that each token has at most one waiting task.
 #[derive(Debug, Default)]

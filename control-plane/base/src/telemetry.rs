@@ -1,6 +1,6 @@
 //! Structured logging to standard error, with one line per event.
 //!
-//! Use the macros from [`hyperverge_logging`], which document the meaning of each level. Log IDs
+//! Use the macros of `tracing`, at the levels that [`hyperverge_logging`] describes. Log IDs
 //! rather than whole structs, and never log secrets or bodies.
 
 use crate::settings::{LogFormat, LogSettings};

@@ -3,7 +3,7 @@
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::warn;
+use tracing::warn;
 
 /// Marks the agent as quarantined and logs the change. The scheduler then opens an incident for the
 /// agent, and the gateways close its sessions.

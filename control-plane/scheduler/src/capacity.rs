@@ -8,8 +8,8 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{StoreError, organisations, size};
-use hyperverge_logging::warn;
 use serde_json::json;
+use tracing::warn;
 
 /// The name and ID under which disk space incidents are recorded.
 const SUBJECT_NAME: &str = "control-plane";

@@ -20,8 +20,8 @@ use hyperverge_control_store::compaction::{self, PackedChecks};
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::sealing::RedactionStep;
 use hyperverge_control_store::{StoreError, Tx, history, monitors, results, uptime};
-use hyperverge_logging::info;
 use std::sync::{Mutex, PoisonError};
+use tracing::info;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
 

@@ -12,8 +12,8 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::key_holders::{self, KeyHolder};
-use hyperverge_logging::{debug, info};
 use std::time::Instant;
+use tracing::{debug, info};
 
 /// The key state that this process last published, and when it was published.
 type LastPublished = Option<(KeyHolder, Instant)>;

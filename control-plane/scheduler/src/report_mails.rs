@@ -11,8 +11,8 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::report_mails::{self, QueuedEmail};
 use hyperverge_control_store::{StoreError, bulk_mails, record};
-use hyperverge_logging::warn;
 use std::ops::Range;
+use tracing::warn;
 
 /// Maximum time that a report waits for the results of its period to be complete.
 const MAX_HISTORY_WAIT: TimeDelta = TimeDelta::from_hours(1);

@@ -4,9 +4,9 @@ use crate::task::{Backlog, OnStop, Pause, Task, TaskContext, TaskError};
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Store, StoreError, states};
-use hyperverge_logging::error;
 use std::time::Duration;
 use tokio::time::sleep;
+use tracing::error;
 
 /// Minimum time between two runs, regardless of how often the task is signalled.
 const MIN_INTERVAL: Duration = Duration::from_millis(50);

@@ -14,10 +14,10 @@ use hyperverge_control_store::audit::{self, AuditEvent, Author, Diff};
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::named_secrets::{self, SECRETS, StoredSecret};
 use hyperverge_control_store::{Record, StoreError, leases, organisations};
-use hyperverge_logging::warn;
 use serde_json::json;
 use std::time::Instant;
 use strum::VariantArray;
+use tracing::warn;
 
 /// The secret refresh task, which tracks when it last ran in this process.
 #[derive(Debug, Default)]

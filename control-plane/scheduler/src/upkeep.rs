@@ -12,8 +12,8 @@ use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_store::{Store, VacuumError};
-use hyperverge_logging::{info, warn};
 use std::time::Instant;
+use tracing::{info, warn};
 
 /// Runs a requested vacuum, if the pause is short and the disk has room. Errors are ignored, because
 /// the periodic task retries and logs them.

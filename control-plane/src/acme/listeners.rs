@@ -17,12 +17,12 @@ use http::header::{ACCEPT, FORWARDED, HOST};
 use http::uri::Authority;
 use http::{Method, StatusCode};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_logging::{info, warn};
 use hyperverge_protocol::LINK_PATH;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tracing::{info, warn};
 use url::Url;
 
 const CHALLENGE_PATH: &str = "/.well-known/acme-challenge/";

@@ -16,11 +16,11 @@ use hyperverge_control_core::time_text::rfc3339;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::installation::Component;
 use hyperverge_control_store::{StoreError, organisations, status_pages};
-use hyperverge_logging::{debug, info, warn};
 use instant_acme::ChallengeType;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio_util::sync::CancellationToken;
+use tracing::{debug, info, warn};
 
 const COMPONENT_PREFIX: &str = "certificate/";
 

@@ -6,9 +6,9 @@ use crate::limits::{ACME_LEASE, ACME_POLL_INTERVAL};
 use anyhow::bail;
 use hyperverge_control_base::clock;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_logging::error;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
+use tracing::error;
 
 const LEASE_NAME: &str = "acme";
 const CONFLICT: &str = "acme.domain: another control plane on this database already uses automatic \

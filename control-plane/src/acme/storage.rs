@@ -5,7 +5,6 @@
 use crate::server::validity;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::hosting::Validity;
-use hyperverge_logging::warn;
 use instant_acme::{AccountCredentials, CertificateIdentifier};
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
@@ -16,6 +15,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tracing::warn;
 use x509_parser::extensions::ParsedExtension;
 
 /// Starts the comment that records which CA issued the certificate.

@@ -8,12 +8,12 @@ use http::{Request, Response};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_services::spans::{Exporter, export_timeout};
-use hyperverge_logging::{error, info, warn};
 use opentelemetry_http::{HttpClient, HttpError};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
 
 /// Starts the exporter if the environment configures one. An invalid variable isn't fatal, because
 /// the platform may have set it for every process.

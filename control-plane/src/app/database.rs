@@ -5,8 +5,8 @@ use crate::limits::DATABASE_CONNECT_BACKOFF;
 use hyperverge_control_base::settings::{ConfigLoader, LoadedSettings, Settings};
 use hyperverge_control_services::secrets::read_settings;
 use hyperverge_control_store::{Store, StoreError, UrlSource};
-use hyperverge_logging::warn;
 use std::sync::Arc;
+use tracing::warn;
 
 /// Opens the database, retrying until a server is reachable. This is safe to cancel, because the
 /// backup and the migration are both atomic.

@@ -8,9 +8,9 @@ use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::organisations;
-use hyperverge_logging::{error, info};
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, info};
 
 pub(super) async fn invite_owner(shared: &Shared, host: &SingleHostSetup) -> anyhow::Result<()> {
     if !organisations::is_installed(&mut shared.store.read().await?).await? {

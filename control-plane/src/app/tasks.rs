@@ -4,10 +4,10 @@ use futures_util::FutureExt;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_scheduler::TaskContext;
 use hyperverge_control_scheduler::table::tasks_for_role;
-use hyperverge_logging::error;
 use std::panic::AssertUnwindSafe;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use tracing::error;
 
 /// A set of named background tasks.
 pub(super) struct Tasks {

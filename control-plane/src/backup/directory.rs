@@ -8,12 +8,12 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::hosting::database_reserve_bytes;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::backups::{BackupFile, BackupStatus};
-use hyperverge_logging::info;
 use hyperverge_protocol::date;
 use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use tracing::info;
 
 const INCOMPLETE_SUFFIXES: [&str; 3] = [".incomplete", ".incomplete-journal", LOCK_SUFFIX];
 

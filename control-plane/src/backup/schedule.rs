@@ -14,12 +14,12 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::backups::{self, BackupFile, BackupStatus};
 use hyperverge_control_store::incidents::installation::Component;
 use hyperverge_control_store::{StoreError, organisations};
-use hyperverge_logging::{error, warn};
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, warn};
 
 /// The name of the lease, and the ID of the component in incidents.
 const NAME: &str = "backup";

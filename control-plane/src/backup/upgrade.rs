@@ -11,10 +11,10 @@ use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_store::{Store, StoreError, outdated_sqlite_version};
-use hyperverge_logging::{info, warn};
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use tracing::{info, warn};
 
 const FILE_PREFIX: &str = "before-upgrade-to-";
 /// The schema of version 0.5.0. Older databases contain plain-text secrets, which the upgrade must

@@ -19,7 +19,6 @@ use hyper::body::{Frame, Incoming, SizeHint};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
-use hyperverge_logging::debug;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -28,6 +27,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
+use tracing::debug;
 
 const IDLE_TIMEOUTS: IdleTimeouts =
     IdleTimeouts { within_request: HTTP_IDLE_TIMEOUT, between_requests: HTTP_KEEP_ALIVE_TIMEOUT };

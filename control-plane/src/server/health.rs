@@ -20,12 +20,12 @@ use hyperverge_control_base::roles::Roles;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{BulkWrites, Store, leases};
-use hyperverge_logging::{error, warn};
 use serde_json::json;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
+use tracing::{error, warn};
 
 const PROBE_CACHE_TTL: Duration = Duration::from_secs(1);
 /// Tells `healthcheck` that the local agent can't start. `/ready` itself still succeeds, because

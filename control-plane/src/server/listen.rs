@@ -7,7 +7,6 @@ use super::connection;
 use super::connection_limit::{ConnectionLimiter, ConnectionSlot};
 use crate::limits::{HTTP_IDLE_TIMEOUT, MAX_HTTP_CONNECTIONS};
 use axum::Router;
-use hyperverge_logging::{debug, warn};
 use hyperverge_platform::open_files;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,6 +16,7 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tracing::{debug, warn};
 
 /// Delay after a failed `accept`, which avoids a busy loop when, for example, file descriptors run
 /// out.

@@ -7,10 +7,10 @@
 use crate::limits::{STUCK_CHECK_INTERVAL, STUCK_THRESHOLD};
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_store::{Store, StoreError, leases};
-use hyperverge_logging::error;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
+use tracing::error;
 
 /// Periodically checks whether the process is stuck, and stores the latest result.
 #[derive(Debug, Default)]

@@ -7,7 +7,7 @@ use hyperverge_control_base::keys::{KeyFileError, KeyKind, KeyState, Keys, Stage
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, StoreError};
-use hyperverge_logging::{info, warn};
+use tracing::{info, warn};
 
 /// Returns `true` if the database has any key fingerprints.
 pub async fn has_registered_keys(store: &Store) -> Result<bool, StoreError> {

@@ -7,13 +7,13 @@
 use crate::limits::DAMAGE_LOG_INTERVAL;
 use crate::{Row, StoreError};
 use hyperverge_control_base::clock;
-use hyperverge_logging::error;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
+use tracing::error;
 use uuid::Uuid;
 
 /// When each column was last reported, because a damaged row is read again on every evaluation.

@@ -12,7 +12,6 @@ use crate::{Backend, Store, StoreError};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_logging::error;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
@@ -21,6 +20,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
+use tracing::error;
 
 const REPORT_EXTENSION: &str = "json";
 

@@ -8,8 +8,8 @@
 use super::StoreError;
 use crate::limits::{UPGRADE_WAIT_TIMEOUT, UPGRADE_WARNING_DELAY, UPGRADE_WARNING_INTERVAL};
 use hyperverge_control_base::clock;
-use hyperverge_logging::warn;
 use std::time::{Duration, Instant};
+use tracing::warn;
 
 /// Version of the latest migration that encrypts secrets.
 pub(super) const ENCRYPTION_MIGRATION_VERSION: i64 = 15;

@@ -1,10 +1,10 @@
 //! Logs timings for each transaction when the log filter includes `transactions=trace`.
 
 use hyperverge_control_base::clock;
-use hyperverge_logging::tracing::{Level, enabled, trace};
 use serde::Serialize;
 use std::panic::Location;
 use std::time::Instant;
+use tracing::{Level, enabled, trace};
 
 /// Timings for one transaction, which are logged on drop.
 #[derive(Debug)]

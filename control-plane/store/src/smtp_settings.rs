@@ -5,7 +5,7 @@ use crate::params;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::{MailSettings, OrganisationSmtp};
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_logging::warn;
+use tracing::warn;
 
 /// Returns the encryption context that binds the settings to their organisation.
 pub fn encryption_context(organisation: OrganisationId) -> String {

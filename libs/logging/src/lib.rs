@@ -8,18 +8,20 @@
 //! Before calling `exit`, use [`finish`] to flush, or [`print_exit_message`] to flush and print a
 //! final message.
 //!
-//! `filter` parses the log level, `output` counts lost lines, and `target` provides macros with
-//! stable log targets.
+//! `filter` parses the log level, and `output` counts lost lines.
+//!
+//! Log with the macros of `tracing`, at these levels:
+//!
+//! - `error`: a problem that requires action from an operator.
+//! - `warn`: a problem that may require action from an operator.
+//! - `info`: a change that an operator may want to find later.
+//! - `debug`: an individual request or session event.
+//! - `trace`: a detail that only a developer needs.
 
 mod filter;
 mod output;
-mod target;
 
 pub use filter::{LevelError, filter};
-pub use target::Target;
-#[doc(hidden)]
-pub use tracing;
-pub use tracing::Instrument;
 
 use output::LossyWriter;
 use std::backtrace::{Backtrace, BacktraceStatus};

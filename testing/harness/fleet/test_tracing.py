@@ -76,7 +76,7 @@ class Tracing(FleetCase):
         os.environ.update(
             OTEL_EXPORTER_OTLP_ENDPOINT=endpoint, OTEL_BSP_SCHEDULE_DELAY="100", **variables
         )
-        self.start_control_plane({"log.level": "info,hyperverge_control_plane::api=debug"})
+        self.start_control_plane({"log.level": "info,hyperverge_control_api=debug"})
         self.installation.connect_agent("eu")
 
     def is_logged(self, *texts: str) -> bool:

@@ -4,13 +4,12 @@ use super::Writer;
 use crate::spool::BatchAcknowledgement;
 use crate::spool::recover::{self};
 use bytes::Bytes;
-use hyperverge_logging::debug;
+use tracing::debug;
 use uuid::Uuid;
 
 impl Writer {
     pub(super) fn handle_ack(&mut self, ack: BatchAcknowledgement) {
-        let debug_enabled =
-            tracing::enabled!(target: hyperverge_logging::target!(), tracing::Level::DEBUG);
+        let debug_enabled = tracing::enabled!(tracing::Level::DEBUG);
         let envelope = if debug_enabled { self.read(ack.lane, ack.number) } else { None };
         if let Some(bytes) = self.cache.remove(&(ack.lane, ack.number)) {
             self.cache_bytes -= bytes.len();

@@ -16,7 +16,6 @@ use crate::metrics::Metrics;
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::spool::Spool;
-use hyperverge_logging::warn;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self};
@@ -24,6 +23,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::{mpsc, oneshot, watch};
+use tracing::warn;
 
 /// A command sent to the writer thread.
 #[derive(Debug)]

@@ -5,7 +5,7 @@ use crate::spool::Reconciliation;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::spool::ReconcileOutcome;
-use hyperverge_logging::{error, info, warn};
+use tracing::{error, info, warn};
 
 impl Writer {
     pub(super) fn reconcile(

@@ -18,12 +18,12 @@ use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::missed::{MissedRange, MissedRanges, MissedReason};
 use hyperverge_agent_core::spool::{Admission, SealedBatch, apply_admission};
-use hyperverge_logging::{error, warn};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{MissedSlots, ResultBatch};
 use prost::Message;
 use std::io::{self};
 use std::sync::atomic::Ordering;
+use tracing::{error, warn};
 
 impl Writer {
     pub(super) fn seal(&mut self, request: SealRequest) -> SealReport {

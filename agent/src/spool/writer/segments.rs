@@ -8,10 +8,10 @@ use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::limits::MAX_SEGMENT_BYTES;
 use hyperverge_agent_core::spool::SealedBatch;
-use hyperverge_logging::{error, warn};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use tracing::{error, warn};
 
 impl Writer {
     pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<(u64, u64)> {

@@ -1,13 +1,13 @@
 //! Lists the agent packages in `server.agent_packages`, with their checksums.
 
 use crate::limits::MAX_AGENT_PACKAGES;
-use hyperverge_logging::warn;
 use sha2::{Digest, Sha256};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 use tokio::sync::Mutex;
+use tracing::warn;
 
 /// A deb or RPM package of the agent.
 #[derive(Debug, Clone)]

@@ -14,8 +14,8 @@ use hyperverge_control_core::results::{
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, AgentAssignment};
 use hyperverge_control_store::{StoreError, Tx, confirmations, votes};
-use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
+use tracing::warn;
 
 pub(super) struct AcceptedRows {
     pub(super) rows: Vec<NewResult>,

@@ -14,12 +14,12 @@ use hyperverge_control_services::metrics::labels::{self, IngestOutcome, RetrySou
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_services::spans::StoredChecks;
 use hyperverge_control_store::StoreError;
-use hyperverge_logging::{error, warn};
 use hyperverge_protocol::wire::RefusalCode;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, warn};
 
 /// Delay before retrying a transaction after a conflict.
 const RETRY_DELAY: Duration = Duration::from_millis(20);

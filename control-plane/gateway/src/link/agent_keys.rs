@@ -5,12 +5,12 @@ use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::keys::{Fingerprints, KeyKind, Keys};
 use hyperverge_control_store::agents::{self, Agent, AgentState};
 use hyperverge_control_store::{Store, StoreError};
-use hyperverge_logging::info;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{self, Fingerprint};
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{Envelope, NextKey, Refusal, RefusalCode};
 use prost::Message;
+use tracing::info;
 
 /// Returns the agent that owns `key`, or a rejection if the agent isn't allowed to connect.
 ///

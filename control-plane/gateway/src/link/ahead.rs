@@ -9,8 +9,8 @@
 
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{StoreError, Tx, agents, assignments};
-use hyperverge_logging::warn;
 use hyperverge_protocol::wire::{Hello, Lane};
+use tracing::warn;
 
 /// The ways in which an agent's state is ahead of the database.
 #[derive(Debug, Default)]

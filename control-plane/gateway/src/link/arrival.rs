@@ -19,7 +19,6 @@ use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_services::metrics::GaugeGuard;
 use hyperverge_control_services::metrics::labels::Enrolment;
 use hyperverge_control_store::agents::Agent;
-use hyperverge_logging::{debug, info};
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
@@ -31,6 +30,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::sync::CancellationToken;
+use tracing::{debug, info};
 
 /// Serves a connection from the end of its handshake until it closes. Releases `permit` once the
 /// agent is admitted.

@@ -22,7 +22,6 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_services::metrics::labels::{self, Handshake};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
-use hyperverge_logging::{debug, error, warn};
 use hyperverge_protocol::wire::Refusal;
 use quinn::crypto::rustls::QuicServerConfig;
 use quinn::udp::UdpSocketState;
@@ -33,6 +32,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tracing::{debug, error, warn};
 
 /// Maximum number of streams per connection. A session needs only one.
 const MAX_STREAMS: u32 = 1;

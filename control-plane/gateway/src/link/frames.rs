@@ -4,11 +4,11 @@
 use crate::limits::{CLOSE_TIMEOUT, FRAME_WRITE_TIMEOUT};
 use bytes::BytesMut;
 use futures_util::future::BoxFuture;
-use hyperverge_logging::trace;
 use hyperverge_protocol::frame::{self, FrameError};
 use hyperverge_protocol::wire::{AgentFrame, ControlFrame, agent_frame, control_frame};
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tracing::trace;
 
 /// The receiving half of a session's stream.
 pub(super) type Reader = Box<dyn AsyncRead + Send + Unpin>;

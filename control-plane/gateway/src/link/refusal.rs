@@ -4,11 +4,11 @@ use super::frames::ReadError;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::agents::AgentState;
-use hyperverge_logging::error;
 use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{Refusal, RefusalCode};
 use std::time::Duration;
+use tracing::error;
 
 /// Creates a rejection that closes the session.
 pub(super) fn fatal(code: RefusalCode, message: impl Into<String>) -> Refusal {

@@ -9,9 +9,9 @@ use crate::limits::GATEWAY_POLL_INTERVAL;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_store::{Store, StoreError, agents, confirmations};
-use hyperverge_logging::warn;
 use std::collections::BTreeSet;
 use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 /// Flushes reports until `stop` is cancelled, then flushes one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {

@@ -16,10 +16,10 @@ use hyperverge_control_store::confirmations::{self, OpenOrder};
 use hyperverge_control_store::fallback::plans;
 use hyperverge_control_store::incidents::installation;
 use hyperverge_control_store::{StoreError, agents, assignments, presence, record, traces, trials};
-use hyperverge_logging::{error, info};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
+use tracing::{error, info};
 
 /// Minimum delay between polls for each connected session, since polls get more expensive with more
 /// sessions.

@@ -32,7 +32,6 @@ use hyperverge_control_base::keys::{Fingerprints, KeyChanges};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents;
-use hyperverge_logging::debug;
 use hyperverge_protocol::ADDRESSES_CAPABILITY;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
@@ -43,6 +42,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
+use tracing::debug;
 use uuid::Uuid;
 
 /// An established session with an admitted agent.

@@ -54,9 +54,9 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::intents::{self, PendingNotificationRow};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, groups, incidents, states, target_observations};
-use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tracing::warn;
 
 /// Minimum and maximum interval between routine scans for agents that report false failures. The
 /// interval grows as long as the scans find nothing.

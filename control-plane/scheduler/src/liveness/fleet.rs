@@ -16,9 +16,9 @@ use hyperverge_control_store::assignments::{self, Fleet};
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::{info, warn};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use tracing::{info, warn};
 
 /// Updates the liveness of an organisation's agents and regions.
 pub(super) async fn run_once(

@@ -9,8 +9,8 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, Assignment, Fleet, PlannedMonitor};
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::error;
 use hyperverge_protocol::monitor::MonitorSpec;
+use tracing::error;
 
 /// Loads the given monitors and their assignments.
 pub(super) async fn load(

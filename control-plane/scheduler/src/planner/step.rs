@@ -12,8 +12,8 @@ use hyperverge_control_store::assignments::{self, Fleet, UnplannedMonitor};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::pacing::{self, Queue};
 use hyperverge_control_store::{StoreError, Tx, states};
-use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
+use tracing::info;
 
 /// Plans assignments for a single organisation.
 pub(super) struct OrganisationPlanner<'a> {

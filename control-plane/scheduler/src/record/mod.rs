@@ -20,7 +20,7 @@ use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};
 use hyperverge_control_store::{StoreError, leases};
-use hyperverge_logging::error;
+use tracing::error;
 
 /// Maximum number of monitors loaded by each batched query.
 const QUERY_BATCH_SIZE: usize = 50;

@@ -6,8 +6,8 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::{StoreError, Tx, deliveries};
-use hyperverge_logging::warn;
 use serde_json::json;
+use tracing::warn;
 
 /// Resolves the incident of a channel that is being deleted.
 pub async fn resolve_deleted_channel(

@@ -4,7 +4,7 @@ use crate::metrics::Metrics;
 use crate::spans::IncidentEvent;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::incident::{Change, EventKind};
-use hyperverge_logging::info;
+use tracing::info;
 
 /// The changes made by one or more evaluations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

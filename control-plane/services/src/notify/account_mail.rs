@@ -16,9 +16,9 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::{AttemptResult, Content, Message, OutgoingMessage};
 use hyperverge_control_store::Store;
 use hyperverge_control_store::users::User;
-use hyperverge_logging::warn;
 use hyperverge_trust::Roots;
 use std::sync::Arc;
+use tracing::warn;
 
 /// An email about a user's account.
 #[derive(Debug)]

@@ -23,12 +23,12 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries::{self, ClaimedDelivery, OpeningNotification};
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, info, warn};
 
 /// A claimed delivery with everything needed to send it.
 #[derive(Debug)]

@@ -20,7 +20,6 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, ClaimRequest, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::{error, warn};
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -28,6 +27,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use tracing::{error, warn};
 
 /// Timeouts and intervals for deliveries. Tests override the defaults with shorter values.
 #[derive(Debug, Clone, Copy)]

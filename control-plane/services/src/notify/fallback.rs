@@ -6,8 +6,8 @@ use hyperverge_control_core::fallback::{ChannelTemplates, FallbackSettings, Test
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::fallback::plans::PlanHolder;
-use hyperverge_logging::warn;
 use hyperverge_protocol::wire::FallbackReceiver;
+use tracing::warn;
 
 /// Returns the channel's receivers with their credentials, or `None` if the channel can't be
 /// decrypted.

@@ -27,10 +27,10 @@ use hyperverge_control_core::notification::{
     AttemptResult, ChannelConfig, HttpRequest, HttpResponse, OutgoingMessage, redact_response,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_logging::debug;
 use hyperverge_protocol::egress::parse_url;
 use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
+use tracing::debug;
 use url::Url;
 
 /// Timeout for reading a response body.

@@ -8,9 +8,9 @@ use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::deliveries::{self, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, Tx};
-use hyperverge_logging::warn;
 use std::ops::Range;
 use std::time::Duration;
+use tracing::warn;
 
 /// Keeps renewing a delivery's lease until the delivery is finished or another process takes it
 /// over.

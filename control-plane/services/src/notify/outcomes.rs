@@ -11,12 +11,12 @@ use hyperverge_control_core::notification::{
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::deliveries::{self, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, channels};
-use hyperverge_logging::warn;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::oneshot;
+use tracing::warn;
 
 /// Delay before retrying a failed commit.
 const RETRY_DELAY: Duration = Duration::from_millis(250);

@@ -8,10 +8,10 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
-use hyperverge_logging::warn;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// Delay before the next refresh after a database error, because alerts may be about to expire.

@@ -10,8 +10,8 @@ use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::notification::{Fact, Notice, NoticeKind};
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::{StoreError, incidents, results};
-use hyperverge_logging::warn;
 use std::time::Duration;
+use tracing::warn;
 
 /// Maximum time by which loading an excerpt may delay an alert. The delivery's lease isn't renewed
 /// in the meantime.

@@ -11,7 +11,6 @@ use hyperverge_control_base::settings::smtp_url::SmtpUrlError;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage, Payload};
 use hyperverge_control_store::StoreError;
-use hyperverge_logging::info;
 use hyperverge_protocol::egress::EgressViolation;
 use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
 use hyperverge_trust::Roots;
@@ -19,6 +18,7 @@ use serde_json::Value;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use tracing::info;
 
 /// Tracks how far an attempt got. Remains readable after the attempt is cancelled.
 #[derive(Debug, Clone, Default)]

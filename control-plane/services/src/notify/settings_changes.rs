@@ -2,10 +2,10 @@
 
 use crate::shared::Shared;
 use hyperverge_control_store::{StoreError, readiness};
-use hyperverge_logging::warn;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 const RETRY_DELAY: Duration = Duration::from_secs(15);
 

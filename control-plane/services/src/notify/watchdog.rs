@@ -12,10 +12,10 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::watchdog::{PipelineHealth, stall_reason};
 use hyperverge_control_store::{StoreError, pipeline_health, readiness};
-use hyperverge_logging::warn;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 const PING_INTERVAL: Duration = Duration::from_secs(60);
 /// Delay before the first health check, which gives background tasks time to start.

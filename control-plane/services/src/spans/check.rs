@@ -12,7 +12,6 @@ use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::time::TimestampMicros;
 use hyperverge_control_store::results::Origin;
 use hyperverge_control_store::{Store, StoreError, history, spans};
-use hyperverge_logging::debug;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::trace_context::TraceContext;
 use opentelemetry::trace::SpanKind;
@@ -20,6 +19,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tracing::debug;
 use uuid::Uuid;
 
 const PHASES: [&str; 5] = ["resolve", "connect", "tls", "processing", "transfer"];

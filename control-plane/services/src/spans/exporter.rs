@@ -6,7 +6,6 @@
 use super::check::PendingChecks;
 use crate::limits::{SPAN_EXPORT_TIMEOUT, SPAN_FLUSH_TIMEOUT, SPAN_QUEUE_CAPACITY};
 use hyperverge_control_core::ids::ProcessId;
-use hyperverge_logging::warn;
 use opentelemetry::trace::{SpanKind, TraceId};
 use opentelemetry::{Context, KeyValue};
 use opentelemetry_http::HttpClient;
@@ -18,6 +17,7 @@ use opentelemetry_sdk::trace::{
     ShouldSample, SpanData, SpanProcessor,
 };
 use std::time::Duration;
+use tracing::warn;
 
 /// An invalid `OTEL_*` variable. Messages never include the value, which may contain an API key.
 #[derive(Debug, thiserror::Error)]

@@ -11,10 +11,10 @@ use hyperverge_control_core::results::NewResult;
 use hyperverge_control_store::incidents::{EventKey, NewChange};
 use hyperverge_control_store::results::Origin;
 use hyperverge_control_store::{StoreError, Tx, spans};
-use hyperverge_logging::info;
 use hyperverge_protocol::trace_context::{TraceContext, TraceSeed};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tracing::info;
 
 /// A change to a monitor's incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -13,12 +13,12 @@ use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::{PageSnapshot, StatusPage};
 use hyperverge_control_store::{Store, StoreError, organisations, status_pages};
-use hyperverge_logging::warn;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::io::Write;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Instant;
+use tracing::warn;
 
 /// A status page, rendered in every format.
 #[derive(Debug)]

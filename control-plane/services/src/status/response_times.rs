@@ -9,9 +9,9 @@ use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::format_latency;
 use hyperverge_control_store::Store;
 use hyperverge_control_store::status_pages::StoredPage;
-use hyperverge_logging::warn;
 use maud::{Markup, html};
 use std::time::Instant;
+use tracing::warn;
 
 /// Chart height, in SVG units.
 const HEIGHT: i64 = 100;

@@ -4,9 +4,9 @@ use crate::{StoreError, Tx, from_row, params, regions, spec_cache};
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_logging::warn;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tracing::warn;
 
 /// Maximum number of revisions to load per monitor. The most recent are kept.
 const MAX_REVISIONS: i64 = 1_000;

@@ -17,13 +17,13 @@ use crate::limits::{
 };
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::postgres_urls;
-use hyperverge_logging::{debug, info, warn};
 use sqlx::Connection;
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Instant;
 use tokio::sync::Mutex;
+use tracing::{debug, info, warn};
 
 /// A callback that reloads `database.url` from the configuration. It may block.
 #[derive(Clone)]

@@ -14,12 +14,12 @@ use crate::limits::{
     SQLITE_CHECKPOINT_IDLE_TIME, SQLITE_CHECKPOINT_INTERVAL, SQLITE_COMMITS_PER_CHECKPOINT,
 };
 use hyperverge_control_base::clock;
-use hyperverge_logging::debug;
 use sqlx::SqlitePool;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 use tokio::sync::{Mutex, watch};
+use tracing::debug;
 
 /// Runs WAL checkpoints for one database when it is idle.
 #[derive(Debug)]

@@ -14,11 +14,11 @@ use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::heartbeat::{PingHistory, job_region, job_status};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_logging::error;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tracing::error;
 
 /// A `(monitor ID, region ID)` pair.
 type MonitorRegionKey = (MonitorId, RegionId);

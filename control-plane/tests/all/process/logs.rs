@@ -1,5 +1,4 @@
-//! Tests that log targets are stable, and that a broken or blocked standard error can't crash or
-//! stall the process.
+//! Tests that a broken or blocked standard error can't crash or stall the process.
 
 use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::{Pid, Signal, kill_process};
@@ -19,20 +18,6 @@ fn flood_log(server: &ServerProcess) {
         stream.write_all(request).unwrap();
         assert!(stream.read(&mut response).unwrap() > 0);
     }
-}
-
-#[test]
-fn log_targets_are_backward_compatible() {
-    let installation = TestInstallation::new();
-    let level = "log.level=warn,hyperverge_control_plane=info,hyperverge_control_plane::api=debug";
-    let mut server = installation.serve(&["--set", level]);
-    assert_eq!(server.get("/api/v1/monitors").0, 401);
-    assert_eq!(
-        server.wait_for_log("answered")["target"],
-        "hyperverge_control_plane::api::exchange"
-    );
-    server.signal(Signal::TERM);
-    assert_eq!(server.wait_for_log("stopped")["target"], "hyperverge_control_plane::app");
 }
 
 #[test]

@@ -22,9 +22,9 @@ use hyperverge_control_services::notify::{
 };
 use hyperverge_control_store::status_pages::{self, StoredPage};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
-use hyperverge_logging::warn;
 use maud::{Markup, html};
 use serde::Deserialize;
+use tracing::warn;
 
 /// The submitted subscription form.
 #[derive(Debug, Default, Deserialize)]

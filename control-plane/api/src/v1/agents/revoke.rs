@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use hyperverge_api_types as types;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::audit;
-use hyperverge_logging::info;
+use tracing::info;
 
 /// Permanently revokes an agent's key. Its connections are closed within 5 seconds, and other
 /// agents in the region take over its monitors. To use the host again, enrol it with a new key and

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::{methods, opaque};
 use hyperverge_control_store::login_sessions::{self, Redemption};
 use hyperverge_control_store::users;
-use hyperverge_logging::warn;
+use tracing::warn;
 
 /// How long a refresh token in a cookie can be reused. Browser tabs share the cookie, and may
 /// refresh at almost the same time.

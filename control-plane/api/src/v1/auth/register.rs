@@ -13,8 +13,8 @@ use hyperverge_control_services::auth::password;
 use hyperverge_control_services::auth::throttle::AttemptOrigin;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, organisations};
-use hyperverge_logging::info;
 use serde::Serialize;
+use tracing::info;
 use uuid::Uuid;
 
 /// The newly registered account.

@@ -5,7 +5,7 @@ use http::HeaderMap;
 use http::header::ORIGIN;
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::settings::{Settings, parse_origin};
-use hyperverge_logging::warn;
+use tracing::warn;
 
 /// Requires the setup code on a single-host installation, which may be publicly reachable before it
 /// has an owner.

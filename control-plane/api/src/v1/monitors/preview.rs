@@ -5,13 +5,13 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::{OrganisationId, TrialId};
 use hyperverge_control_store::trials::previews;
-use hyperverge_logging::warn;
 use hyperverge_protocol::limits::MAX_PREVIEW_BYTES;
 use hyperverge_protocol::outcome::{Outcome, ResponseHeader};
 use hyperverge_protocol::probes::flow::MAX_FLOW_STEPS;
 use hyperverge_protocol::redaction::redact_response;
 use hyperverge_protocol::wire;
 use serde::Deserialize;
+use tracing::warn;
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]

@@ -12,9 +12,9 @@ use hyperverge_control_store::comparisons;
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::named_secrets::uses;
 use hyperverge_control_store::restored;
-use hyperverge_logging::error;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
+use tracing::error;
 
 /// Updates a monitor that the caller has already locked. Nothing is written if the new
 /// specification is invalid.

@@ -6,11 +6,11 @@ use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::{Id, TraceId, TrialId};
 use hyperverge_control_core::trace::NetworkPath;
 use hyperverge_control_store::{StoreError, traces, trials};
-use hyperverge_logging::warn;
 use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
 use prost::Message;
+use tracing::warn;
 
 impl Session<'_> {
     pub(super) async fn handle_trial_result(&mut self, response: TrialAnswer) {

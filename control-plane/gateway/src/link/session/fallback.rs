@@ -4,9 +4,9 @@ use super::{CloseReason, Session};
 use crate::limits::FALLBACK_REPORT_TIMEOUT;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_store::fallback::{messages, plans};
-use hyperverge_logging::{debug, warn};
 use hyperverge_protocol::fallback::MAX_REPORTED_MESSAGES;
 use hyperverge_protocol::wire::{FallbackAcknowledged, FallbackReport, control_frame::Body};
+use tracing::{debug, warn};
 
 impl Session<'_> {
     pub(super) async fn handle_fallback_report(

@@ -6,10 +6,10 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ConfirmationId;
 use hyperverge_control_store::assignments::{self, StoredAssignmentSet};
 use hyperverge_control_store::confirmations::OrderKind;
-use hyperverge_logging::debug;
 use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::wire::{Envelope, SetManifest, SetPart, control_frame::Body};
 use prost::Message;
+use tracing::debug;
 
 impl Session<'_> {
     pub(super) async fn send_latest_set(&mut self) -> Result<(), CloseReason> {

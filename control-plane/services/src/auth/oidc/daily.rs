@@ -13,10 +13,10 @@ use hyperverge_control_core::people::{AccessDecision, Membership};
 use hyperverge_control_store::identities::{self, Identity, refresh_token_encryption_context};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, Tx, organisations};
-use hyperverge_logging::warn;
 use openidconnect::OAuth2TokenResponse;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 /// Revalidates the users whose daily check is due.
 pub async fn run_once(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(), StoreError> {

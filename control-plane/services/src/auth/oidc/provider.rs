@@ -10,7 +10,6 @@ use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_logging::warn;
 use openidconnect::core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata};
 use openidconnect::{
     AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
@@ -20,6 +19,7 @@ use openidconnect::{
 use serde::{Deserialize, Serialize};
 use std::pin::Pin;
 use std::sync::Arc;
+use tracing::warn;
 
 /// The state of a sign-in in progress, stored encrypted in the browser while the user is at the
 /// provider.

@@ -10,12 +10,12 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::people::{Claims, EmailVerification, GroupsClaim};
-use hyperverge_logging::warn;
 use openidconnect::core::{CoreIdToken, CoreTokenResponse};
 use openidconnect::{
     Nonce, NonceVerifier, OAuth2TokenResponse, RefreshToken, RequestTokenError, TokenResponse,
 };
 use serde_json::Value;
+use tracing::warn;
 
 /// OAuth error codes that mean the provider has rejected the user. Other codes, such as
 /// `invalid_client`, indicate a problem on our side.

@@ -13,7 +13,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_base::settings::smtp_url::{SmtpServer, SmtpTlsMode};
 use hyperverge_control_core::notification::AttemptResult;
-use hyperverge_logging::debug;
 use hyperverge_trust::TlsProblem;
 use lettre::Message;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -29,6 +28,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tracing::debug;
 
 /// How long to wait for the reply to `QUIT` after the message has been accepted.
 const QUIT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -16,11 +16,11 @@ use hyperverge_control_core::status_page::{DeliveryLimits, PageKey, SubscriberKi
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::status_subscribers::{self, Queue};
 use hyperverge_control_store::{StoreError, bulk_mails};
-use hyperverge_logging::warn;
 use std::sync::Arc;
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 /// An error that prevented delivery attempts from starting.
 #[derive(Debug, thiserror::Error)]

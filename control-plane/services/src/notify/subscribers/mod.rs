@@ -23,9 +23,9 @@ use hyperverge_control_core::status_page::{StatusPage, SubscriberKind};
 use hyperverge_control_store::status_pages::{STATUS_PAGES, STATUS_POSTS};
 use hyperverge_control_store::status_subscribers::{self, QueuedUpdate};
 use hyperverge_control_store::{StoreError, Tx, bulk_mails};
-use hyperverge_logging::warn;
 use message::SubscriberMessage;
 use std::sync::Arc;
+use tracing::warn;
 
 /// Sends a subscription confirmation request, returning an error message if it couldn't be
 /// delivered.

@@ -16,8 +16,8 @@ use hyperverge_control_services::notify::spawn_account_email;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, login_sessions, organisations};
-use hyperverge_logging::warn;
 use serde::Deserialize;
+use tracing::warn;
 
 /// User-facing descriptions of OAuth 2.0 error codes (RFC 6749).
 const ERROR_DESCRIPTIONS: [(&str, &str); 4] = [
