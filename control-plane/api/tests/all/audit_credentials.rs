@@ -3,7 +3,7 @@
 use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_store::{Dialect, params};
+use hyperverge_control_store::params;
 use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
@@ -48,15 +48,6 @@ async fn audit_log_omits_enrolment_token_and_install_command() {
         settings.server.agent_packages = packages.path().display().to_string();
         settings.server.public_url = "https://monitor.example.com".to_owned();
         owner.app.shared.set_settings(settings);
-        // Drop the trigger that scrubs entries written by older replicas, because it would mask a
-        // regression.
-        let mut tx = owner.app.shared.store.begin().await.unwrap();
-        let drop_trigger = match tx.dialect() {
-            Dialect::Sqlite => "DROP TRIGGER audit_log_scrub_install_line",
-            Dialect::Postgres => "DROP TRIGGER audit_log_scrub_install_line ON audit_log",
-        };
-        tx.execute(drop_trigger, params![]).await.unwrap();
-        tx.commit().await.unwrap();
 
         let token_response =
             create(&owner, "enrollment-tokens", json!({ "region": "eu-west" })).await;

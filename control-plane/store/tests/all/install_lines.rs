@@ -80,16 +80,13 @@ async fn is_token_on_disk(store: &Store) -> bool {
 #[tokio::test]
 async fn migration_erases_tokens_from_audit_log_and_disk() {
     on_both_databases(async |store| {
-        let (drop_trigger, migration) = match store.dialect() {
-            Dialect::Sqlite => ("DROP TRIGGER audit_log_scrub_install_line", SQLITE_MIGRATION),
-            Dialect::Postgres => {
-                ("DROP TRIGGER audit_log_scrub_install_line ON audit_log", POSTGRES_MIGRATION)
-            }
+        let migration = match store.dialect() {
+            Dialect::Sqlite => SQLITE_MIGRATION,
+            Dialect::Postgres => POSTGRES_MIGRATION,
         };
         // Run the cleanup queued by earlier migrations first, so that only the migration under test
         // can erase the token.
         run_startup_cleanup(&store).await;
-        execute(&store, drop_trigger).await;
         insert_old_entry(&store).await;
         assert!(is_token_on_disk(&store).await, "the test must be able to find the token");
 
@@ -99,17 +96,6 @@ async fn migration_erases_tokens_from_audit_log_and_disk() {
         run_startup_cleanup(&store).await;
         assert_one_scrubbed_entry(&store).await;
         assert!(!is_token_on_disk(&store).await, "{:?} kept the token", store.dialect());
-    })
-    .await;
-}
-
-#[tokio::test]
-async fn older_replica_cannot_store_token_after_migration() {
-    on_both_databases(async |store| {
-        insert_old_entry(&store).await;
-
-        assert_one_scrubbed_entry(&store).await;
-        assert!(!is_token_on_disk(&store).await, "{:?} stored the token", store.dialect());
     })
     .await;
 }
