@@ -8,6 +8,7 @@ use crate::identity;
 use crate::key::AgentKey;
 use crate::probe::icmp::{self, PingPermission};
 use crate::{clock, durable};
+use hyperverge_platform::atomic_file;
 use std::path::Path;
 
 /// The result of diagnosing one layer, such as the disk or DNS.
@@ -93,7 +94,7 @@ fn enrolment_advice(config: &Config) -> String {
 fn check_disk(state_dir: &Path) -> Finding {
     let test_file = state_dir.join("doctor.probe");
     let write_result = durable::create_private_dir(state_dir)
-        .and_then(|()| durable::replace(&test_file, b"ok"))
+        .and_then(|()| atomic_file::replace(&test_file, b"ok"))
         .and_then(|()| std::fs::remove_file(&test_file));
     match write_result {
         Ok(()) => pass("disk", format!("{} is writable", state_dir.display())),

@@ -7,6 +7,7 @@ use crate::addresses::KnownAddresses;
 use crate::key::AgentKey;
 use crate::{durable, limits};
 use ed25519_dalek::VerifyingKey;
+use hyperverge_platform::atomic_file;
 use hyperverge_protocol::identity::{self, AgentId};
 use hyperverge_protocol::token::EnrollmentToken;
 use serde::{Deserialize, Serialize};
@@ -116,7 +117,7 @@ impl Enrollment {
             rule: error.to_string(),
         };
         let json = serde_json::to_vec_pretty(self).map_err(to_error)?;
-        durable::replace(&path, &json).map_err(file_error(&path))
+        atomic_file::replace(&path, &json).map_err(file_error(&path))
     }
 }
 

@@ -7,6 +7,7 @@ use crate::identity::{IdentityError, file_error};
 use crate::{clock, durable, limits};
 use ed25519_dalek::SigningKey;
 use ed25519_dalek::pkcs8::{DecodePrivateKey, EncodePrivateKey, spki::der::pem::LineEnding};
+use hyperverge_platform::atomic_file;
 use hyperverge_protocol::identity::{AgentId, fingerprint};
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -65,7 +66,7 @@ impl AgentKey {
     pub fn promote_next(state_dir: &Path) -> Result<(), IdentityError> {
         let path = state_dir.join(KEY_FILE);
         let rename_result = std::fs::rename(state_dir.join(NEXT_KEY_FILE), &path);
-        rename_result.and_then(|()| durable::sync_parent(&path)).map_err(file_error(&path))
+        rename_result.and_then(|()| atomic_file::sync_parent(&path)).map_err(file_error(&path))
     }
 
     fn write(self, path: &Path) -> Result<Self, IdentityError> {
@@ -76,7 +77,7 @@ impl AgentKey {
         } else {
             format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem)
         };
-        durable::replace(path, text.as_bytes()).map_err(file_error(path))?;
+        atomic_file::replace(path, text.as_bytes()).map_err(file_error(path))?;
         // Some network shares ignore the requested mode. Find out before a token is spent.
         ensure_private(path)?;
         Ok(self)

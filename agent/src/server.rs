@@ -12,13 +12,14 @@
 use crate::config::Config;
 use crate::metrics::Metrics;
 use crate::status::{Status, StatusReport};
-use crate::{clock, durable, limits};
+use crate::{clock, limits};
 use anyhow::Context;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Json, Response};
 use axum::routing::get;
+use hyperverge_platform::atomic_file;
 use serde_json::json;
 use std::io;
 use std::net::SocketAddr;
@@ -83,7 +84,7 @@ pub async fn bind(config: &Config) -> anyhow::Result<TcpListener> {
     if listen_address.port() == 0 {
         let port = listener.local_addr()?.port().to_string();
         // Ignore errors, so that a full disk doesn't prevent the agent from starting.
-        let _result = durable::replace(&config.state_dir.join(PORT_FILE), port.as_bytes());
+        let _result = atomic_file::replace(&config.state_dir.join(PORT_FILE), port.as_bytes());
     }
     Ok(listener)
 }

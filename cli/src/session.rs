@@ -5,7 +5,9 @@ use crate::contexts::{self, Contexts};
 use crate::environment::Environment;
 use crate::print::BIDI_CONTROLS;
 use anyhow::{Context, Result};
+use hyperverge_protocol::placeholders::RFC_3986_RESERVED;
 use hyperverge_protocol::problem::FieldProblem;
+use percent_encoding::utf8_percent_encode;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -195,11 +197,7 @@ pub(crate) fn validation_error(
 
 /// Percent-encodes `text` for use as a query parameter value.
 pub(crate) fn encode_query_value(text: &str) -> String {
-    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
-    let encode_byte = |byte: u8| {
-        if is_unreserved(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }
-    };
-    text.bytes().map(encode_byte).collect()
+    utf8_percent_encode(text, RFC_3986_RESERVED).to_string()
 }
 
 /// Appends a query string to `path`, skipping parameters that are `None`.

@@ -4,6 +4,7 @@
 use crate::{print, times};
 use hyperverge_api_types::Timestamp;
 use std::io::IsTerminal;
+use unicode_width::UnicodeWidthStr;
 
 /// Released headings, and what a terminal shows instead.
 const TERMINAL_HEADINGS: &[(&str, &str)] = &[
@@ -62,12 +63,15 @@ fn format_table(header: &[&str], rows: &[Vec<String>], is_terminal: bool) -> Vec
 
     let width = |column: usize| {
         let cells = lines.iter().filter_map(|line| line.get(column));
-        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+        cells.map(|cell| cell.width()).max().unwrap_or(0)
     };
     let widths: Vec<usize> = (0..header.len()).map(width).collect();
     let pad = |cells: &Vec<String>| {
-        let padded: Vec<_> =
-            cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+        let padded: Vec<_> = cells
+            .iter()
+            .zip(&widths)
+            .map(|(cell, width)| cell.clone() + &" ".repeat(width - cell.width()))
+            .collect();
         padded.join("  ").trim_end().to_owned()
     };
     lines.iter().map(pad).collect()
@@ -86,6 +90,12 @@ fn localise(cell: &str, column: &str) -> String {
 mod tests {
     use super::*;
     use crate::print::row;
+
+    #[test]
+    fn wide_characters_take_two_columns() {
+        let lines = format_table(&["TITLE", "NAME"], &[row!["商店接口", "shop"]], false);
+        assert_eq!(lines, ["TITLE     NAME", "商店接口  shop"]);
+    }
 
     #[test]
     fn only_terminals_get_local_times_and_new_headings() {

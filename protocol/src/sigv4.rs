@@ -2,8 +2,9 @@
 
 use crate::date::utc;
 use crate::monitor::AwsSigv4;
+use crate::placeholders::RFC_3986_RESERVED;
 use hmac::{Hmac, KeyInit, Mac};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
+use percent_encoding::{AsciiSet, percent_decode_str, percent_encode};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use url::{Position, Url};
@@ -12,8 +13,7 @@ const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 /// Used in place of the payload hash to leave the body unsigned. VPC Lattice requires this.
 const UNSIGNED_PAYLOAD: &str = "UNSIGNED-PAYLOAD";
 const VPC_LATTICE_SERVICE: &str = "vpc-lattice-svcs";
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-const RESERVED_IN_PATH: &AsciiSet = &RESERVED.remove(b'/');
+const RESERVED_IN_PATH: &AsciiSet = &RFC_3986_RESERVED.remove(b'/');
 
 /// The parts of a request that a signature covers.
 #[derive(Debug)]
@@ -112,7 +112,7 @@ fn canonical_query(url: &Url) -> String {
 }
 
 fn normalise_encoding(text: &str) -> String {
-    percent_encode(&percent_decode_str(text).collect::<Vec<u8>>(), RESERVED).to_string()
+    percent_encode(&percent_decode_str(text).collect::<Vec<u8>>(), RFC_3986_RESERVED).to_string()
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use super::{AssembledSet, AssignmentAssembler, AssignmentSetError, VerifiedAssig
 use crate::{durable, limits};
 use bytes::{Buf, Bytes};
 use ed25519_dalek::VerifyingKey;
+use hyperverge_platform::atomic_file;
 use hyperverge_protocol::frame;
 use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::wire::{ControlFrame, control_frame};
@@ -91,7 +92,7 @@ pub fn save(
         .chain(parts)
         .map(|body| frame::encode(&ControlFrame { body: Some(body) }));
     let path = assignments_path(state_dir);
-    durable::replace_with(&path, &mut |file| {
+    atomic_file::replace_with(&path, atomic_file::PRIVATE, |file| {
         frames.try_for_each(|frame| file.write_all(&frame.map_err(io::Error::other)?))
     })
     .map_err(file_error(&path))?;
@@ -101,7 +102,7 @@ pub fn save(
 /// Deletes the cached assignments and the fallback plan, including their secrets.
 pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
     let dir = cache_dir(state_dir);
-    match std::fs::remove_dir_all(&dir).and_then(|()| durable::sync_parent(&dir)) {
+    match std::fs::remove_dir_all(&dir).and_then(|()| atomic_file::sync_parent(&dir)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_error(&dir)(error)),
         _ => Ok(()),
     }
@@ -111,7 +112,7 @@ pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
 pub fn save_age(state_dir: &Path, age: &AssignmentsAge) -> Result<(), StoreError> {
     let path = age_path(state_dir);
     let json = serde_json::to_vec(age).map_err(|_| StoreError::Corrupt)?;
-    durable::replace(&path, &json).map_err(file_error(&path))
+    atomic_file::replace(&path, &json).map_err(file_error(&path))
 }
 
 /// Loads and verifies the cached assignments, and computes their current age. Returns `None` if

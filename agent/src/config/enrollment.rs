@@ -25,6 +25,8 @@ pub enum TokenSettingError {
     MissingFile,
     #[error("cannot read enrollment.token_file as the agent's user (UID 65532 in the image)")]
     Read(#[from] io::Error),
+    #[error("cannot decode enrollment.token_file")]
+    Encoding(#[source] io::Error),
     #[error("{key} does not contain a valid enrolment token")]
     Invalid { key: &'static str, source: TokenError },
 }
@@ -40,14 +42,15 @@ impl EnrollmentSettings {
                     .ok_or(TokenSettingError::MissingFile)?;
                 (
                     "enrollment.token_file",
-                    hyperverge_platform::text::decode(&bytes).unwrap_or_default(),
+                    hyperverge_platform::text::decode(&bytes)
+                        .map_err(TokenSettingError::Encoding)?,
                 )
             }
             _ => return Err(TokenSettingError::Conflict),
         };
 
         // `docker run --env-file` keeps the quotes around a value.
-        let text = text.trim_start_matches('\u{feff}').trim().trim_matches(['"', '\'']);
+        let text = text.trim().trim_matches(['"', '\'']);
         EnrollmentToken::parse(text)
             .map(Some)
             .map_err(|source| TokenSettingError::Invalid { key, source })

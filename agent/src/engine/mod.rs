@@ -33,6 +33,7 @@ use hyperverge_agent_core::missed::{MissedRange, MissedReason};
 use hyperverge_agent_core::schedule::{
     ConcurrencyLimits, ConfirmationError, ConfirmationRound, Effect, Now, ResumeState, Schedule,
 };
+use hyperverge_platform::atomic_file;
 use hyperverge_protocol::wire::{TraceOrder, agent_frame};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -479,7 +480,7 @@ impl<P: Prober> Engine<P> {
 
         tokio::task::spawn_blocking(move || {
             if let Some(json) = saved_offset.and_then(|saved| serde_json::to_vec(&saved).ok())
-                && let Err(error) = durable::replace(&state_dir.join(OFFSET_FILE), &json)
+                && let Err(error) = atomic_file::replace(&state_dir.join(OFFSET_FILE), &json)
             {
                 warn!(%error, "cannot save the clock offset");
             }

@@ -6,6 +6,7 @@
 use crate::assignments::store::cache_dir;
 use crate::{durable, limits};
 use hyperverge_agent_core::fallback::SavedState;
+use hyperverge_platform::atomic_file;
 use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::wire::FallbackPlan;
 use prost::Message;
@@ -58,7 +59,7 @@ async fn save(
 ) {
     let write = move || {
         durable::create_private_dir(&dir)?;
-        durable::replace(&dir.join(file), &encode()?)
+        atomic_file::replace(&dir.join(file), &encode()?)
     };
     if let Ok(Err(error)) = tokio::task::spawn_blocking(write).await {
         warn!(%error, file, "cannot save fallback data, so it will be lost if the agent restarts");

@@ -1,6 +1,7 @@
 //! The static host table (`hosts(5)`), whose entries replace DNS for both address families.
 
 use super::failure::Failure;
+use hyperverge_platform::text::decode_lossy;
 use hyperverge_protocol::monitor::Family;
 use hyperverge_protocol::outcome::Reason;
 use std::collections::HashMap;
@@ -20,7 +21,7 @@ impl HostsFile {
     /// Skips invalid lines, so that a typo or a comment in Latin-1 doesn't hide other entries.
     fn parse(contents: &[u8]) -> Self {
         let mut entries: HashMap<String, Vec<IpAddr>> = HashMap::new();
-        for line in String::from_utf8_lossy(contents).trim_start_matches('\u{feff}').lines() {
+        for line in decode_lossy(contents).lines() {
             let mut words = line.split('#').next().unwrap_or_default().split_whitespace();
             let Some(Ok(address)) = words.next().map(str::parse) else { continue };
             for name in words {

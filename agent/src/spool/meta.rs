@@ -2,6 +2,7 @@
 
 use crate::{durable, limits};
 use hyperverge_agent_core::Lane;
+use hyperverge_platform::atomic_file;
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -53,6 +54,6 @@ impl Meta {
 
     pub(super) fn save(&self, dir: &Path) -> io::Result<()> {
         let json = serde_json::to_vec(self).map_err(io::Error::other)?;
-        durable::replace(&Self::path(dir), &json)
+        atomic_file::replace(&Self::path(dir), &json)
     }
 }

@@ -231,11 +231,17 @@ async fn segment_deletion_keeps_sequence_numbers_if_metadata_is_unwritable() {
         seal(&spool, vec![row(slot, Outcome::Ok, 900_000)], Some(slot * 1_000)).await;
     }
 
-    std::fs::create_dir(spool_dir(dir.path()).join("meta.new")).expect("blocks the temporary file");
+    // A file can't replace a directory, so the metadata stays as it is now.
+    let meta_path = spool_dir(dir.path()).join("meta.json");
+    let stale_meta = std::fs::read(&meta_path).expect("written");
+    std::fs::remove_file(&meta_path).expect("removed");
+    std::fs::create_dir(&meta_path).expect("blocks the file");
     for number in 1..=4 {
         acknowledge(&spool, Lane::Live, number).await;
     }
     spool.shut_down().await;
+    std::fs::remove_dir(&meta_path).expect("unblocked");
+    std::fs::write(&meta_path, stale_meta).expect("restored");
     assert!(disk_bytes(dir.path()) < 1_000_000, "the first segment is deleted");
 
     let (_, contents, _) = open(dir.path(), GENEROUS_LIMITS);

@@ -3,11 +3,11 @@
 //! A refresh token is single-use, and reusing it revokes the session. Before refreshing, a process
 //! therefore locks the file and checks whether another process has already refreshed.
 
-use hyperverge_platform::directories;
+use hyperverge_platform::{atomic_file, directories};
 use serde::{Deserialize, Serialize};
 use std::ffi::OsString;
 use std::fs::{DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
+use std::io;
 #[cfg(unix)]
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -79,12 +79,7 @@ impl TokenFile {
         if let Some(dir) = self.path.parent() {
             create_private_dir(dir)?;
         }
-        let temp_path = self.path.with_extension("new");
-        let mut file = open_private(&temp_path)?;
-        file.set_len(0)?;
-        file.write_all(&serde_json::to_vec_pretty(tokens)?)?;
-        file.sync_all()?;
-        std::fs::rename(&temp_path, &self.path)
+        atomic_file::replace(&self.path, &serde_json::to_vec_pretty(tokens)?)
     }
 
     /// Moves the session to another file.

@@ -1,5 +1,6 @@
 //! Describes a page or challenge that a firewall or proxy returned in place of an API response.
 
+use hyperverge_platform::text::decode_lossy;
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_SECURITY_POLICY, HeaderMap};
 
@@ -30,8 +31,8 @@ pub(super) fn describe_interception(
 
 /// Explains the response without its markup, or returns `None` if `body` isn't HTML.
 pub(crate) fn describe(body: &[u8]) -> Option<String> {
-    let text = String::from_utf8_lossy(body);
-    if !text.trim_start_matches('\u{feff}').trim_start().starts_with('<') {
+    let text = decode_lossy(body);
+    if !text.trim_start().starts_with('<') {
         return None;
     }
 

@@ -7,7 +7,9 @@ use crate::client::{Client, ClientError};
 use crate::print;
 use crate::session::{client, not_found};
 use anyhow::{Context, Result, bail};
+use hyperverge_platform::atomic_file;
 use reqwest::StatusCode;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -109,12 +111,12 @@ async fn export_once(
 
 fn write_files(dir: &Path, files: Vec<PageFile>) -> Result<()> {
     for PageFile { name: file_name, text } in files {
-        // Replace each file with an atomic rename, so that visitors never see a partial file.
-        let temp_path = dir.join(format!(".{file_name}.new"));
+        // Visitors must never see a partial file, and the web server runs as another user.
         let file = dir.join(&file_name);
-        std::fs::write(&temp_path, text)
-            .and_then(|()| std::fs::rename(&temp_path, &file))
-            .with_context(|| format!("could not write {}", file.display()))?;
+        atomic_file::replace_with(&file, atomic_file::SHARED, |file| {
+            file.write_all(text.as_bytes())
+        })
+        .with_context(|| format!("could not write {}", file.display()))?;
     }
     Ok(())
 }

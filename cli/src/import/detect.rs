@@ -1,6 +1,6 @@
 //! Guesses the format of the input to `hyperverge import`. The importer itself reports any mistake.
 
-use hyperverge_import::decode_text;
+use hyperverge_platform::text::decode_lossy;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -63,7 +63,7 @@ fn detect_content(sample: &[u8]) -> &'static str {
     if sample.starts_with(b"SQLite format 3") {
         return "uptime-kuma";
     }
-    let text = decode_text(sample);
+    let text = decode_lossy(sample);
     if text.trim_start().starts_with("curl ") {
         return "curl";
     }

@@ -27,9 +27,11 @@ mod text;
 mod trial;
 mod update;
 
+use anyhow::Context;
 use anyhow::{Result, ensure};
 use command::{DestinationArgs, IncrementalArgs};
-use hyperverge_import::{ImportOutput, curl, decode_text, disk, openapi, postman, urls};
+use hyperverge_import::{ImportOutput, curl, disk, openapi, postman, urls};
+use hyperverge_platform::text::decode;
 use identity::ApiIdentity;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -47,10 +49,12 @@ pub(crate) async fn run(command: Command) -> Result<()> {
             (disk::import_blackbox(&[vec![path], more].concat())?, destination)
         }
         Command::Curl { options, destination } => (curl::import(&options)?, destination),
-        Command::Urls { file, destination } => (
-            urls::convert(&decode_text(&source::read_bytes(&file)?), &file.to_string_lossy())?,
-            destination,
-        ),
+        Command::Urls { file, destination } => {
+            let name = file.to_string_lossy();
+            let list = decode(&source::read_bytes(&file)?)
+                .with_context(|| format!("cannot read {name}"))?;
+            (urls::convert(&list, &name)?, destination)
+        }
         Command::Openapi { file, options, mut destination } => {
             let (root, location) = source::load_document(&file).await?;
             destination.confirm.extend(options.base_url.clone());

@@ -10,8 +10,8 @@ use super::text;
 use crate::code::parse::previous_names;
 use crate::print::stderr_line;
 use hyperverge_api_types::MAX_PREVIOUS_NAMES;
-use hyperverge_import::{ImportOutput, ImportedMonitor, decode_text};
-use hyperverge_platform::text::read_file;
+use hyperverge_import::{ImportOutput, ImportedMonitor};
+use hyperverge_platform::text::{decode, read_file};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -101,7 +101,13 @@ fn update_file(
     let old_name = previous.map_or(&name, |(name, _)| name).clone();
     let path = index.path(&old_name);
     let old_yaml = match (std::fs::read(&path), previous) {
-        (Ok(old), _) => decode_text(&old),
+        (Ok(old), _) => match decode(&old) {
+            Ok(yaml) => yaml,
+            Err(error) => {
+                stderr_line(&format!("not written: {name}: {}: {error}", path.display()));
+                return None;
+            }
+        },
         (Err(_), Some(_)) => {
             stderr_line(&format!(
                 "not written: {name}: its file was deleted or moved out of the directory, so it is no longer updated. To recreate the file, remove the monitor from `monitors` in the directory's .import file"

@@ -16,9 +16,8 @@ pub(crate) fn assertion(_flag: &str, text: &str) -> Result<Value> {
     Ok(json!(normalise_assertion(text)))
 }
 
-/// Removes a byte order mark, and replaces the no-break spaces between the tokens of an assertion.
+/// Replaces the no-break spaces between the tokens of an assertion.
 pub(crate) fn normalise_assertion(source: &str) -> String {
-    let source = source.trim_start_matches('\u{feff}');
     // Whether a backslash escapes a quote depends on the kind of string.
     if source.contains("\\'") || source.contains("\\\"") {
         return source.to_owned();
@@ -134,11 +133,11 @@ mod tests {
 
     #[test]
     fn invisible_characters_in_pasted_values_are_ignored() {
-        assert_eq!(seconds("--interval", "\u{feff}30").unwrap(), "30s");
-        assert_eq!(assertion("--assert", "\u{feff}true").unwrap(), "true");
+        assert_eq!(seconds("--interval", "\u{a0}30").unwrap(), "30s");
+        assert_eq!(assertion("--assert", "1\u{a0}< 2").unwrap(), "1 < 2");
         for parser in [past_time, future_time] {
             for text in ["today 02:00", "2027-01-02T02:00Z "] {
-                let pasted = format!("\u{feff}{}", text.replace(' ', "\u{a0}"));
+                let pasted = text.replace(' ', "\u{a0}");
                 assert_eq!(parser("--from", &pasted).unwrap(), parser("--from", text).unwrap());
             }
         }

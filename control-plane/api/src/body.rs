@@ -5,6 +5,7 @@ use crate::limits::{MAX_CONCURRENT_BODY_SCANS, MAX_INLINE_SCAN_BYTES, REQUEST_BO
 use axum::body::{Body, HttpBody};
 use axum::extract::Request;
 use bytes::Bytes;
+use encoding_rs::Encoding;
 use flate2::read::MultiGzDecoder;
 use http::HeaderMap;
 use http::header::CONTENT_ENCODING;
@@ -15,7 +16,8 @@ use tokio::sync::Semaphore;
 /// Number of bytes to decompress before yielding to other tasks.
 const DECOMPRESS_CHUNK_BYTES: u64 = 64 * 1024;
 
-/// Reads a request body, applying `limit` both before and after decompression.
+/// Reads a request body without its byte order mark. `limit` applies both before and after
+/// decompression.
 ///
 /// `reserve` is called with the size of each allocation, and can reject it by returning an error.
 pub(super) async fn read(
@@ -32,7 +34,9 @@ pub(super) async fn read(
         let seconds = REQUEST_BODY_TIMEOUT.as_secs();
         Problem::timed_out(format!("the request body was not received within {seconds} seconds"))
     })??;
-    Ok(if gzip { decompress(&bytes, new_buffer()).await? } else { bytes }.into())
+    let body = Bytes::from(if gzip { decompress(&bytes, new_buffer()).await? } else { bytes });
+    let bom_len = Encoding::for_bom(&body).map_or(0, |(_, len)| len);
+    Ok(body.slice(bom_len..))
 }
 
 /// Runs `work` on `body`. Large bodies are processed on a blocking thread, so that they don't delay

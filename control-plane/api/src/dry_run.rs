@@ -86,7 +86,6 @@ pub(crate) async fn reject_unsupported(
 /// Checks a JSON object or a form. The content type is no guide, because `curl --data` labels
 /// both as a form.
 fn check_body(body: &[u8]) -> Result<(), Problem> {
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     match serde_json::from_slice::<BTreeMap<String, &RawValue>>(body) {
         Ok(fields) => fields
             .iter()

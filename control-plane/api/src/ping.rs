@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use encoding_rs::UTF_8;
 use http::Method;
 use http::header::ALLOW;
 use http_body_util::BodyExt;
@@ -143,22 +144,37 @@ async fn spool_ping(api: &Api, spool: &JobSpool, report: SpooledReport) -> PingR
 /// Returns the end of the job's log, which usually contains the error. An oversized log is
 /// truncated rather than failing the ping.
 async fn read_log_tail(mut body: Body) -> String {
-    let mut tail = Vec::new();
+    // Decode before truncating, because only the start says whether the log is PowerShell's UTF-16.
+    let mut decoder = UTF_8.new_decoder();
+    let mut tail = String::new();
     let mut bytes_read = 0;
     while let Some(Ok(frame)) = body.frame().await {
         let Some(data) = frame.data_ref() else { continue };
         bytes_read += data.len();
-        tail.extend_from_slice(data);
-        tail.drain(..tail.len().saturating_sub(JOB_LOG_TAIL_BYTES));
+        tail.reserve(decoder.max_utf8_buffer_length(data.len()).unwrap_or_default());
+        let (_input_empty, ..) = decoder.decode_to_string(data, &mut tail, false);
+        tail.drain(..tail.ceil_char_boundary(tail.len().saturating_sub(JOB_LOG_TAIL_BYTES)));
         if bytes_read > MAX_JOB_LOG_READ_BYTES {
             break;
         }
     }
 
-    // Windows PowerShell writes logs as UTF-16.
-    let text = hyperverge_platform::text::decode(&tail)
-        .unwrap_or_else(|_| String::from_utf8_lossy(&tail).into_owned());
-    // Drop any partial character left by truncation, and replace NUL bytes, which the database
-    // rejects.
-    text.trim_start_matches(char::REPLACEMENT_CHARACTER).replace('\0', " ")
+    // The database rejects NUL characters.
+    tail.replace('\0', " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn long_utf16_log_keeps_its_last_lines() {
+        let log = format!("\u{feff}{}Größe überschritten", "é".repeat(JOB_LOG_TAIL_BYTES));
+        let utf16: Vec<u8> = log.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [utf16, log.into_bytes()] {
+            let tail = read_log_tail(bytes.into()).await;
+            assert_eq!(tail.trim_start_matches('é'), "Größe überschritten");
+            assert!(tail.len() <= JOB_LOG_TAIL_BYTES);
+        }
+    }
 }

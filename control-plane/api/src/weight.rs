@@ -7,8 +7,6 @@ use crate::limits::{BYTES_PER_JSON_VALUE, JSON_TEXT_COPIES, MAX_JSON_KEY_BYTES, 
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
-/// The UTF-8 byte order mark, which some editors write at the start of a file.
-pub(super) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// A special key whose string value `serde_json` parses as nested JSON, which could bypass the
 /// value limit.
 const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
@@ -17,7 +15,6 @@ const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 /// document exceeds a limit.
 pub(super) fn estimate_memory(json: &[u8]) -> Result<usize, String> {
     let mut counter = ValueCounter::default();
-    let json = json.strip_prefix(BYTE_ORDER_MARK).unwrap_or(json);
     // Ignore syntax errors here. The real parser stops at the same position and reports them.
     (&mut counter).deserialize(&mut serde_json::Deserializer::from_slice(json)).ok();
 
@@ -99,7 +96,6 @@ mod tests {
             "text is one value"
         );
         for json in [
-            format!("\u{feff}{oversized_array}"),
             format!("{{\"a\": {oversized_array}, broken"),
             format!("{{\"{RAW_VALUE_KEY}\": \"{oversized_array}\"}}"),
             oversized_array,

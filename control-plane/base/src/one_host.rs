@@ -15,12 +15,12 @@
 
 use crate::clock;
 use crate::settings::{Settings, parse_origin};
+use hyperverge_platform::atomic_file;
 use rand::RngExt;
 use sha2::{Digest, Sha256};
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 
 const SETUP_CODE_FILE: &str = "code";
@@ -122,13 +122,7 @@ impl SingleHostSetup {
 
     /// Writes a file atomically, because other processes read it as soon as it appears.
     fn write(&self, name: &str, line: &str) -> io::Result<()> {
-        let temp_path = self.dir.join(format!(".{name}"));
-        let mut options = fs::OpenOptions::new();
-        let mut file =
-            options.write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
-        writeln!(file, "{line}")?;
-        file.sync_all()?;
-        fs::rename(temp_path, self.dir.join(name))
+        atomic_file::replace(&self.dir.join(name), format!("{line}\n").as_bytes())
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {

@@ -1,9 +1,9 @@
 //! Imports a curl command, using the same parser as the console (`hyperverge_protocol::curl`).
 
 use super::draft::Draft;
-use super::file;
 use super::imported::ImportOutput;
 use anyhow::{Context, Result, anyhow, bail};
+use hyperverge_platform::text;
 use hyperverge_protocol::curl::{self, COMMAND_BYTES, Conversion};
 use std::io::Read;
 use std::path::Path;
@@ -42,7 +42,7 @@ fn read_command(source: &str) -> Result<String> {
     if bytes.len() as u64 > MAX_INPUT_BYTES {
         bail!("the command {}", curl::CurlError::Length);
     }
-    Ok(file::decode_text(&bytes))
+    text::decode(&bytes).context("cannot read the command")
 }
 
 fn convert(command: &str, name: Option<&str>) -> Result<ImportOutput> {

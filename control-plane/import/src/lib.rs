@@ -48,5 +48,5 @@ pub mod variables;
 pub use api::ImportedMonitor;
 pub use draft::for_each_string;
 pub use file::numbers::quote_numbers;
-pub use file::{Json, decode_text, format_yaml_error, normalise_spaces};
+pub use file::{Json, format_yaml_error, normalise_spaces};
 pub use imported::ImportOutput;

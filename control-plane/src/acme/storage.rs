@@ -5,14 +5,15 @@
 use crate::server::validity;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::hosting::Validity;
+use hyperverge_platform::atomic_file;
 use instant_acme::{AccountCredentials, CertificateIdentifier};
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use sha2::{Digest, Sha256};
-use std::fs::{self, DirBuilder, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::warn;
@@ -101,10 +102,5 @@ pub(super) fn write(path: &Path, contents: &[u8]) -> io::Result<()> {
     if let Some(dir) = path.parent() {
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
     }
-    let temp_path = path.with_extension("incomplete");
-    let mut file =
-        OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
-    file.write_all(contents)?;
-    file.sync_all()?;
-    fs::rename(temp_path, path)
+    atomic_file::replace(path, contents)
 }

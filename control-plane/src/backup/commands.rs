@@ -2,7 +2,7 @@
 
 use super::create::check_destination;
 use super::record::record_manual_backup;
-use super::{Passphrase, UnsentMessage};
+use super::{Passphrase, Purpose, UnsentMessage};
 use anyhow::Context;
 use clap::Args;
 use hyperverge_control_base::one_host::SingleHostSetup;
@@ -70,7 +70,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     let passphrase = Passphrase::read(
         args.passphrase.passphrase_file.as_deref(),
         &settings.backup.passphrase,
-        true,
+        Purpose::Backup,
     )?;
     if passphrase.as_bytes().trim_ascii() != passphrase.as_bytes() {
         let warning = "warning: the passphrase starts or ends with whitespace, which is kept";
@@ -119,7 +119,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     let passphrase = Passphrase::read(
         args.passphrase.passphrase_file.as_deref(),
         &settings.backup.passphrase,
-        false,
+        Purpose::Restore,
     )?;
     let outcome = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
 

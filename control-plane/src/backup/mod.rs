@@ -52,7 +52,7 @@ mod vacuum;
 pub use create::{CreatedBackup, create, stream};
 pub use migrate::{MigrateArgs, migrate_to};
 pub use other_sessions::InUseError;
-pub use passphrase::{Passphrase, PassphraseError};
+pub use passphrase::{Passphrase, PassphraseError, Purpose};
 pub use post_restore::{CleanupSummary, UnsentMessage, clean_up_after_restore};
 pub use reencrypt_report::{ReencryptReport, SecretKind, UnreadableSecret};
 pub use restore::{RestoreOutcome, restore};

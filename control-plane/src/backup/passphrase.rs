@@ -7,18 +7,18 @@
 //! `--passphrase-file` uses a file's first line, whereas the setting uses the whole file without
 //! surrounding whitespace. Existing backups depend on both, so a restore tries both.
 
+use encoding_rs::{UTF_16BE, UTF_16LE};
 use hyperverge_control_base::limits::{PASSPHRASE_MAX_BYTES, PASSPHRASE_MIN_CHARS};
 use hyperverge_control_base::settings::Secret;
-use hyperverge_platform::text::decode;
-use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use hyperverge_platform::text::{decode, decode_lossy};
+use rpassword::prompt_password;
 use std::fs::File;
-use std::io::{self, BufRead, IsTerminal, Read, Write};
+use std::io::{self, BufRead, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 const VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE";
 const PASSPHRASE_FILE_ENV: &str = "HYPERVERGE_BACKUP_PASSPHRASE_FILE";
 const SETTING_FILE_ENV: &str = "HYPERVERGE_BACKUP__PASSPHRASE_FILE";
-const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Enough for the longest passphrase in UTF-16.
 const MAX_FILE_BYTES: u64 = 4 * PASSPHRASE_MAX_BYTES as u64;
 
@@ -45,6 +45,13 @@ pub enum PassphraseError {
     ReadStdin(#[source] io::Error),
 }
 
+/// What a passphrase is read for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Backup,
+    Restore,
+}
+
 /// The passphrase used to encrypt the keys in a backup.
 #[derive(Clone)]
 pub struct Passphrase {
@@ -58,8 +65,8 @@ impl Passphrase {
     /// ending.
     pub fn new(text: &str) -> Result<Self, PassphraseError> {
         let source = text.as_bytes().to_vec();
-        let text = text.trim_start_matches(BYTE_ORDER_MARK);
-        let text = text.strip_suffix('\n').unwrap_or(text);
+        let text = decode_lossy(text.as_bytes());
+        let text = text.strip_suffix('\n').unwrap_or(&text);
         let text = text.strip_suffix('\r').unwrap_or(text);
         match text {
             "" => Err(PassphraseError::Missing),
@@ -69,21 +76,21 @@ impl Passphrase {
         }
     }
 
-    /// Reads the passphrase from the first available source. If `confirm` is set, an interactive
-    /// prompt asks for it twice.
+    /// Reads the passphrase from the first available source. For a backup, an interactive prompt
+    /// asks for it twice.
     pub fn read(
         file: Option<&Path>,
         configured: &Secret,
-        confirm: bool,
+        purpose: Purpose,
     ) -> Result<Self, PassphraseError> {
         if let Some(path) = file {
-            return Self::from_file(path);
+            return Self::from_file(path, purpose);
         }
         if let Ok(text) = std::env::var(VARIABLE) {
             return Self::new(&text);
         }
         if let Some(path) = std::env::var_os(PASSPHRASE_FILE_ENV) {
-            return Self::from_file(Path::new(&path));
+            return Self::from_file(Path::new(&path), purpose);
         }
         if !configured.is_empty() {
             let passphrase = Self::new(configured.expose())?;
@@ -95,13 +102,14 @@ impl Passphrase {
 
         let input = io::stdin();
         if !input.is_terminal() {
-            return Self::from_input(read_piped(input.lock()), PassphraseError::ReadStdin);
+            return Self::from_input(read_piped(input.lock()), purpose, PassphraseError::ReadStdin);
         }
 
-        let passphrase =
-            Self::new(&prompt_hidden("Backup passphrase: ").map_err(PassphraseError::ReadStdin)?)?;
-        if confirm
-            && prompt_hidden("Confirm passphrase: ").map_err(PassphraseError::ReadStdin)?
+        let passphrase = Self::new(
+            &prompt_password("Backup passphrase: ").map_err(PassphraseError::ReadStdin)?,
+        )?;
+        if purpose == Purpose::Backup
+            && prompt_password("Confirm passphrase: ").map_err(PassphraseError::ReadStdin)?
                 != passphrase.text
         {
             return Err(PassphraseError::Mismatch);
@@ -109,20 +117,28 @@ impl Passphrase {
         Ok(passphrase)
     }
 
-    pub(super) fn from_file(path: &Path) -> Result<Self, PassphraseError> {
+    pub(super) fn from_file(path: &Path, purpose: Purpose) -> Result<Self, PassphraseError> {
         let read_error = |source| PassphraseError::ReadFile { path: path.to_owned(), source };
-        Self::from_input(read_file(path), read_error)
+        Self::from_input(read_file(path), purpose, read_error)
     }
 
     /// Uses the first line of `input`, or the whole text if only that is a valid passphrase.
     fn from_input(
         input: io::Result<Vec<u8>>,
+        purpose: Purpose,
         read_error: impl Fn(io::Error) -> PassphraseError,
     ) -> Result<Self, PassphraseError> {
         let source = input.map_err(&read_error)?;
         // Only the first line has to be valid text.
         let line = source.split(|byte| *byte == b'\n').next().unwrap_or_default();
-        let text = decode(&source).or_else(|_| decode(line)).map_err(read_error)?;
+        let text = match decode(&source).or_else(|_| decode(line)) {
+            Ok(text) => text,
+            // An existing backup may have taken its passphrase from such a file: see `candidates`.
+            Err(_) if purpose == Purpose::Restore && source.contains(&0) => {
+                return Ok(Self { text: decode_lossy(&source).into_owned(), source });
+            }
+            Err(error) => return Err(read_error(error)),
+        };
 
         let passphrase = Self::new(first_line(&text))
             .or_else(|error| Self::new(text.trim()).map_err(|_| error))?;
@@ -130,21 +146,22 @@ impl Passphrase {
     }
 
     /// Returns every passphrase that a backup may have taken from the same input, likeliest first.
-    /// Versions up to 0.5.0 didn't decode the input, so they kept its byte order mark.
+    /// Backups up to version 0.5.0 kept the input's byte order mark, and those of 0.6.0 could use
+    /// UTF-16 without one. Trying them is safe, because only the right one decrypts the keys.
     pub(super) fn candidates(&self) -> Vec<String> {
-        let decoded = decode(&self.source).unwrap_or_default();
-        let undecoded = String::from_utf8_lossy(&self.source);
-        let with_mark = format!("{BYTE_ORDER_MARK}{}", self.text);
+        let mut decodings = vec![
+            decode(&self.source).unwrap_or_default().into(),
+            decode_lossy(&self.source),
+            String::from_utf8_lossy(&self.source),
+            format!("\u{feff}{}", self.text).into(),
+        ];
+        if self.source.contains(&0) {
+            decodings.extend([UTF_16LE, UTF_16BE].map(|encoding| encoding.decode(&self.source).0));
+        }
 
         let mut candidates = vec![self.text.clone()];
-        for text in [
-            first_line(&decoded),
-            decoded.trim(),
-            first_line(&undecoded),
-            undecoded.trim(),
-            &with_mark,
-        ] {
-            if !candidates.iter().any(|candidate| candidate == text) {
+        for text in decodings.iter().flat_map(|text| [first_line(text), text.trim()]) {
+            if !text.is_empty() && !candidates.iter().any(|candidate| candidate == text) {
                 candidates.push(text.to_owned());
             }
         }
@@ -173,40 +190,16 @@ fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads one line, because the writer may keep the pipe open. UTF-16 is read to its end, because a
-/// newline byte can be part of any character.
+/// Reads one line, because the writer may keep the pipe open. If that line isn't UTF-8 text, reads to
+/// the end, because in UTF-16 a newline byte can be part of any character.
 fn read_piped(input: impl BufRead) -> io::Result<Vec<u8>> {
     let mut input = input.take(MAX_FILE_BYTES);
     let mut bytes = Vec::new();
     input.read_until(b'\n', &mut bytes)?;
-    if matches!(bytes[..], [0xfe | 0xff | 0, ..] | [_, 0, ..]) {
+    if bytes.contains(&0) || str::from_utf8(&bytes).is_err() {
         input.read_to_end(&mut bytes)?;
     }
     Ok(bytes)
-}
-
-/// Reads the first line of `input`, bounded by the maximum passphrase length.
-fn read_first_line(input: impl BufRead) -> io::Result<String> {
-    let mut text = String::new();
-    input.take(PASSPHRASE_MAX_BYTES as u64 + 3).read_line(&mut text)?;
-    Ok(text)
-}
-
-/// Prompts for a line of input on the terminal, with echo disabled.
-fn prompt_hidden(prompt: &str) -> io::Result<String> {
-    let mut out = io::stderr();
-    let input = io::stdin();
-    let original_mode = tcgetattr(&input)?;
-    let mut no_echo_mode = original_mode.clone();
-    no_echo_mode.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(&input, OptionalActions::Flush, &no_echo_mode)?;
-
-    // Print the prompt after `tcsetattr`, which discards any pending input.
-    write!(out, "{prompt}").and_then(|()| out.flush()).ok();
-    let line_result = read_first_line(input.lock());
-    tcsetattr(&input, OptionalActions::Flush, &original_mode)?;
-    writeln!(out)?;
-    Ok(line_result?.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 #[cfg(test)]
@@ -214,7 +207,7 @@ mod tests {
     use super::*;
 
     fn from_pipe(bytes: &[u8]) -> Result<Passphrase, PassphraseError> {
-        Passphrase::from_input(read_piped(bytes), PassphraseError::ReadStdin)
+        Passphrase::from_input(read_piped(bytes), Purpose::Backup, PassphraseError::ReadStdin)
     }
 
     #[test]
@@ -237,7 +230,10 @@ mod tests {
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(&file, &bytes).unwrap();
             assert_eq!(from_pipe(&bytes).unwrap().text, "correct horse");
-            assert_eq!(Passphrase::from_file(file.path()).unwrap().text, "correct horse");
+            assert_eq!(
+                Passphrase::from_file(file.path(), Purpose::Restore).unwrap().text,
+                "correct horse"
+            );
         }
     }
 
@@ -250,6 +246,21 @@ mod tests {
     }
 
     #[test]
+    fn utf16_without_a_byte_order_mark_restores_but_does_not_back_up() {
+        for to_bytes in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes: Vec<u8> =
+                "grüne Pferde laufen\r\n".encode_utf16().flat_map(to_bytes).collect();
+            assert!(from_pipe(&bytes).is_err());
+
+            let input = read_piped(bytes.as_slice());
+            let passphrase =
+                Passphrase::from_input(input, Purpose::Restore, PassphraseError::ReadStdin)
+                    .unwrap();
+            assert!(passphrase.candidates().contains(&"grüne Pferde laufen".to_owned()));
+        }
+    }
+
+    #[test]
     fn candidates_include_what_released_versions_read_from_the_file() {
         for (contents, as_option, as_setting) in [
             (" correct horse \r\n", " correct horse ", "correct horse"),
@@ -259,7 +270,8 @@ mod tests {
         ] {
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(&file, contents).unwrap();
-            let candidates = Passphrase::from_file(file.path()).unwrap().candidates();
+            let candidates =
+                Passphrase::from_file(file.path(), Purpose::Restore).unwrap().candidates();
             for expected in [as_option, as_setting] {
                 assert!(candidates.iter().any(|text| text == expected), "{candidates:?}");
             }

@@ -4,7 +4,7 @@
 //! because an installation that doesn't start sends no alerts.
 
 use super::directory::ensure_database_reserve;
-use super::{BackupError, Passphrase, create, files, io_error};
+use super::{BackupError, Passphrase, Purpose, create, files, io_error};
 use crate::limits::{UPGRADE_LOCK_POLL_INTERVAL, UPGRADE_LOCK_TIMEOUT};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
@@ -153,7 +153,7 @@ impl<'a> PassphraseSource<'a> {
     fn read(&self) -> Result<Passphrase, BackupError> {
         Ok(match self {
             Self::Setting { value, .. } => Passphrase::new(value)?,
-            Self::File(path) => Passphrase::from_file(path)?,
+            Self::File(path) => Passphrase::from_file(path, Purpose::Backup)?,
         })
     }
 

@@ -12,10 +12,11 @@ use crate::{Backend, Store, StoreError};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{HeartbeatReportId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_platform::atomic_file;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, ErrorKind, Write};
+use std::fs::{self, DirBuilder};
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -115,16 +116,9 @@ impl JobSpool {
 
             DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
             let path = dir.join(spooled_report.file_name());
-            let temp_path = path.with_extension("draft");
-            let mut file = File::create(&temp_path)?;
-            file.write_all(&serde_json::to_vec(&spooled_report)?)?;
-            file.sync_all()?;
-            fs::rename(temp_path, path)?;
-
-            // Sync the parent too, because the spool directory may have just been created.
-            for ancestor in dir.ancestors().take(2).filter(|ancestor| ancestor.is_dir()) {
-                File::open(ancestor)?.sync_all()?;
-            }
+            atomic_file::replace(&path, &serde_json::to_vec(&spooled_report)?)?;
+            // The spool directory may have just been created.
+            atomic_file::sync_parent(dir)?;
             Ok(true)
         })
         .await

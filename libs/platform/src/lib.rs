@@ -2,8 +2,10 @@
 //!
 //! A platform may inject variables ([`environment`]), override settings ([`config_file`]), mount
 //! most of the file system read-only ([`directories`]), and allow few open files (`open_files`).
-//! `os` contains the calls that differ between Linux and macOS, and [`text`] decodes files.
+//! `os` contains the calls that differ between Linux and macOS. [`text`] decodes files, and
+//! [`atomic_file`] replaces them.
 
+pub mod atomic_file;
 pub mod config_file;
 pub mod directories;
 pub mod environment;

@@ -1,30 +1,42 @@
 //! Reads text files that users write. Windows PowerShell saves redirected output as UTF-16, and
 //! several editors add a byte order mark to UTF-8.
 
+use encoding_rs::UTF_8;
+use std::borrow::Cow;
 use std::io::{Error, ErrorKind, Read, Result};
 use std::path::Path;
 
+const ADVICE: &str = "save it again as UTF-8 (in Excel, as \"CSV UTF-8\")";
 const NO_BREAK_SPACES: [char; 3] = ['\u{a0}', '\u{2007}', '\u{202f}'];
 const QUOTES: [&str; 4] = ["\"\"\"", "'''", "\"", "'"];
 
-/// Decodes UTF-8 or UTF-16, and removes any byte order mark. Other encodings are rejected, because
-/// a wrong guess would silently change a password or an assertion.
+/// Decodes UTF-8, or the encoding that a byte order mark specifies. Other encodings are rejected,
+/// because a wrong guess would silently change a password or an assertion.
 pub fn decode(bytes: &[u8]) -> Result<String> {
-    let text = match bytes {
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => decode_utf16(bytes, u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => decode_utf16(bytes, u16::from_be_bytes),
-        _ => String::from_utf8(bytes.to_vec()).ok(),
-    };
-    let message = "must be UTF-8 or UTF-16 text; save it again as UTF-8";
-    let text = text.ok_or_else(|| Error::new(ErrorKind::InvalidData, message))?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    let error = |message: String| Err(Error::new(ErrorKind::InvalidData, message));
+    if text.contains('\0') {
+        return error(format!(
+            "contains NUL characters, as UTF-32 and UTF-16 without a byte order mark do; {ADVICE}"
+        ));
+    }
+    if is_malformed {
+        let valid_text = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+        let line = valid_text.split('\n').count();
+        let name = encoding.name();
+        return error(format!(
+            "line {line} is not valid {name}, and encodings such as Windows-1252 (ANSI) are not supported; {ADVICE}"
+        ));
+    }
+
+    // Each of several concatenated files starts with its own byte order mark.
+    Ok(text.replace("\n\u{feff}", "\n"))
 }
 
-fn decode_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (pairs, []) = bytes.as_chunks::<2>() else { return None };
-    let units: Vec<u16> = pairs.iter().copied().map(to_unit).collect();
-    // UTF-32 starts with the same bytes, and would be decoded with a NUL after each character.
-    String::from_utf16(&units).ok().filter(|text| !text.contains('\0'))
+/// Like [`decode`], but replaces malformed characters. Use it only for text that may be truncated or
+/// partly unreadable, and that is searched rather than stored.
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
 }
 
 /// Reads `reader` to its end, and [decodes](decode) the text.
@@ -39,10 +51,10 @@ pub fn read_file(path: impl AsRef<Path>) -> Result<String> {
     decode(&std::fs::read(path)?)
 }
 
-/// Cleans a pasted value that isn't free text, such as a time or a number, of any byte order mark,
-/// no-break spaces and surrounding whitespace.
+/// Cleans a pasted value that isn't free text, such as a time or a number, of no-break spaces and
+/// surrounding whitespace.
 pub fn normalise_value(text: &str) -> String {
-    text.trim_start_matches('\u{feff}').replace(NO_BREAK_SPACES, " ").trim().to_owned()
+    text.replace(NO_BREAK_SPACES, " ").trim().to_owned()
 }
 
 /// Replaces the no-break spaces outside the strings of a TOML file or an expression. They come from
@@ -80,15 +92,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unicode_is_decoded_with_or_without_a_byte_order_mark() {
-        for text in ["a: ü🙂\r\n", "\u{feff}a: ü🙂\r\n"] {
-            for bytes in [
-                text.as_bytes().to_vec(),
-                text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-                text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            ] {
-                assert_eq!(decode(&bytes).unwrap(), "a: ü🙂\r\n");
-            }
+    fn byte_order_mark_selects_the_encoding() {
+        let marked = "\u{feff}a: ü🙂\r\n";
+        for bytes in [
+            "a: ü🙂\r\n".as_bytes().to_vec(),
+            marked.as_bytes().to_vec(),
+            marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        ] {
+            assert_eq!(decode(&bytes).unwrap(), "a: ü🙂\r\n");
+            assert_eq!(decode(&bytes.repeat(2)).unwrap(), "a: ü🙂\r\n".repeat(2));
         }
     }
 
@@ -100,9 +113,15 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_and_truncated_text_are_rejected() {
-        for bytes in [b"a: \xfc".as_slice(), b"\xff\xfea", b"\xff\xfe\0\0a\0\0\0"] {
-            assert!(decode(bytes).is_err(), "{bytes:?}");
+    fn other_encodings_and_truncated_text_are_rejected_by_name() {
+        for (bytes, expected) in [
+            (b"a: b\nc: \xfc".as_slice(), "line 2 is not valid UTF-8"),
+            (b"\xff\xfea", "line 1 is not valid UTF-16LE"),
+            (b"a\0b\0", "UTF-16 without a byte order mark"),
+            (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
+        ] {
+            let message = decode(bytes).unwrap_err().to_string();
+            assert!(message.contains(expected), "{message}");
         }
     }
 }

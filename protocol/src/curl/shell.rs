@@ -13,7 +13,7 @@ pub(super) struct SplitCommand {
 
 /// Returns the words after `curl`.
 pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
-    let command = command.trim_start_matches('\u{feff}').trim();
+    let command = command.trim();
     // Strip the shell prompt that documentation often puts before a command.
     let command = command.strip_prefix("$ ").unwrap_or(command).trim_start();
     let (program, rest) = command.split_once(char::is_whitespace).unwrap_or((command, ""));

@@ -50,11 +50,7 @@ fn curl_commands_from_all_browsers_convert_identically() {
     });
     for command in [chrome, windows, firefox, safari] {
         assert_converts(command, fields.clone(), &[]);
-        assert_converts(
-            &format!("\u{feff}{}\r\n", command.replace('\n', "\r\n")),
-            fields.clone(),
-            &[],
-        );
+        assert_converts(&format!("{}\r\n", command.replace('\n', "\r\n")), fields.clone(), &[]);
     }
 }
 

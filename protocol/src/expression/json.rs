@@ -4,13 +4,11 @@
 //! counted before parsing. `serde_json` limits nesting to 128 levels.
 
 use super::error::Error;
-
-/// The UTF-8 byte order mark, which Windows and .NET prepend to text. JSON parsers may ignore it
-/// (RFC 8259, section 8.1).
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+use encoding_rs::Encoding;
 
 pub(super) fn parse(body: &[u8], max_values: usize) -> Result<serde_json::Value, Error> {
-    let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
+    // .NET servers send a byte order mark, which parsers may ignore (RFC 8259, section 8.1).
+    let body = &body[Encoding::for_bom(body).map_or(0, |(_, len)| len)..];
     // Skip counting values if the body is too short to contain more than `max_values`.
     if body.len() >= max_values && estimate_value_count(body) > max_values {
         return Err(Error::JsonTooLarge(max_values));

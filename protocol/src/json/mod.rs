@@ -54,9 +54,8 @@ pub fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, Vec<FieldProblem>> {
 }
 
 impl Document {
-    /// Parses JSON, ignoring a leading byte order mark.
+    /// Parses JSON.
     pub fn parse(json: &[u8]) -> Result<Self, FieldProblem> {
-        let json = json.strip_prefix(b"\xef\xbb\xbf").unwrap_or(json);
         if json.trim_ascii().is_empty() {
             return Err(FieldProblem::new("", "must be valid JSON, but is empty"));
         }
@@ -362,7 +361,8 @@ mod tests {
         let parse_order = |json: &str| read::<Order>(json.as_bytes()).expect(json);
         let expected =
             parse_order(r#"{"name": "a", "count": 3, "steps": [{"send": "A"}, "hang_up"]}"#);
-        let lenient_json = "\u{feff}{\"name\": \"a\", \"count\": 3.0, \"steps\": [{\"Send\": \"A\"}, \" Hang-Up\"]}";
+        let lenient_json =
+            "{\"name\": \"a\", \"count\": 3.0, \"steps\": [{\"Send\": \"A\"}, \" Hang-Up\"]}";
         assert_eq!(parse_order(lenient_json), expected);
     }
 

@@ -6,7 +6,13 @@ pub use body_format::{BodyForm, BodyFormat};
 
 use crate::date::utc;
 use crate::duration::Span;
-use url::form_urlencoded::byte_serialize;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+/// Everything except the unreserved characters of RFC 3986.
+pub const RFC_3986_RESERVED: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+/// The characters that browsers encode in a form.
+const FORM_RESERVED: &AsciiSet = &RFC_3986_RESERVED.add(b'~').remove(b'*');
 
 /// Name of the built-in placeholder for a check's unique ID. Assertions can read it as
 /// `values.uuid`.
@@ -45,7 +51,7 @@ pub fn secret_name(placeholder: &str) -> Option<&str> {
 
 /// Percent-encodes `value` for use in a URL path or query.
 pub fn url_encode(value: &str) -> String {
-    byte_serialize(value.as_bytes()).collect::<String>().replace('+', "%20")
+    utf8_percent_encode(value, FORM_RESERVED).to_string()
 }
 
 /// Replaces each `{{name}}` in `text` with `lookup(name)`.

@@ -1,5 +1,6 @@
 //! Encodings in which a server might echo a secret.
 
+use crate::placeholders::RFC_3986_RESERVED;
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use std::fmt::Write;
@@ -34,14 +35,7 @@ pub(super) fn all_encodings(secret: &[u8]) -> Vec<Vec<u8>> {
 
 /// Percent-encodes all bytes except the unreserved characters of RFC 3986.
 fn percent_encode(secret: &[u8]) -> String {
-    secret.iter().fold(String::with_capacity(secret.len()), |mut out, byte| {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(byte) {
-            out.push(char::from(*byte));
-        } else {
-            write!(out, "%{byte:02X}").unwrap_or_default();
-        }
-        out
-    })
+    percent_encoding::percent_encode(secret, RFC_3986_RESERVED).to_string()
 }
 
 /// Converts percent escapes to lower case, for example `%2F` to `%2f`.

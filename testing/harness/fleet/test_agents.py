@@ -60,7 +60,7 @@ class Agents(FleetCase):
         self.start_control_plane()
         agent = self.installation.new_agent()
         agent.enrol(self.installation.create_enrolment_token("here"))
-        blocking_dir = agent.state_dir / "assignments/current.new"
+        blocking_dir = agent.state_dir / "assignments/current.set"
         blocking_dir.mkdir(parents=True)
         monitor_id = self.create_monitor("shop")
         agent.start()

@@ -342,8 +342,9 @@ class Files(FleetCase):
         text += "interval: 30s # often\ntype: http \nassert:\n  - response.status == 200\n"
         path = self.write("all/shop.yaml", text)
         self.apply("all")
-        for encoding in ("utf-8-sig", "utf-16", "utf-16-be"):
-            (self.repository / path).write_text(text.replace(" ", "\xa0"), encoding, newline="\r\n")
+        pasted = "\ufeff" + text.replace(" ", "\xa0")
+        for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+            (self.repository / path).write_text(pasted, encoding, newline="\r\n")
             self.assertEqual(self.apply("all")["unchanged"], 1, encoding)
         assertion = "response.status != 500"
         self.run_cli("monitors", "edit", "shop", "--assert", assertion.replace(" ", "\xa0"))

@@ -6,6 +6,7 @@
 
 use super::gather::{SecretCollector, from_received_values, from_spec};
 use super::{MASK, Secrets, json, sanitise_headers};
+use encoding_rs::UTF_8;
 use hyperverge_protocol::limits::{MAX_DETAIL_TEXT_BYTES, MAX_PREVIEW_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::ResponseHeader;
@@ -25,11 +26,10 @@ pub fn build_response_preview(
     is_truncated: bool,
 ) -> PreviewAnswer {
     // Decode a few extra bytes, so that a character spanning the limit isn't corrupted.
-    let decoded =
-        String::from_utf8_lossy(&body[..body.len().min(MAX_PREVIEW_BYTES + size_of::<char>())]);
+    let (decoded, _) = UTF_8
+        .decode_with_bom_removal(&body[..body.len().min(MAX_PREVIEW_BYTES + size_of::<char>())]);
     let truncated = is_truncated || decoded.len() > MAX_PREVIEW_BYTES;
     let text = decoded[..decoded.floor_char_boundary(MAX_PREVIEW_BYTES)]
-        .trim_start_matches('\u{feff}')
         .trim_end_matches(char::REPLACEMENT_CHARACTER);
     PreviewAnswer {
         step: step.to_owned(),

@@ -13,6 +13,7 @@ use ::http::{HeaderValue, Method, StatusCode};
 use hyperverge_protocol::egress::{EgressPolicy, UrlPrefix, parse_url};
 use hyperverge_protocol::monitor;
 use hyperverge_protocol::outcome::Reason;
+use percent_encoding::{AsciiSet, percent_encode};
 use std::borrow::Cow;
 use std::sync::Arc;
 use url::Url;
@@ -109,14 +110,7 @@ fn decode_location(location: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(location) {
         return text.into();
     }
-    let mut text = String::with_capacity(location.len());
-    for byte in location {
-        match byte {
-            0..=0x7f => text.push(char::from(*byte)),
-            _ => text += &format!("%{byte:02X}"),
-        }
-    }
-    text.into()
+    percent_encode(location, &AsciiSet::EMPTY).to_string().into()
 }
 
 impl Redirect<'_> {

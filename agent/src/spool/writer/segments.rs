@@ -8,6 +8,7 @@ use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::DraftBatch;
 use hyperverge_agent_core::limits::MAX_SEGMENT_BYTES;
 use hyperverge_agent_core::spool::SealedBatch;
+use hyperverge_platform::atomic_file;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
@@ -50,7 +51,7 @@ impl Writer {
             OpenOptions::new().create_new(true).append(true).read(true).mode(0o600).open(&path)?;
         file.write_all(record::FILE_HEADER)?;
         file.sync_all()?;
-        crate::durable::sync_parent(&path)?;
+        atomic_file::sync_parent(&path)?;
 
         let bytes = record::FILE_HEADER.len() as u64;
         self.spool.add_segment_overhead(id, bytes);

@@ -4,6 +4,7 @@ use super::smtp_url::{SmtpServer, SmtpUrlError};
 use super::{MailSettings, Secret, parse_sender};
 use crate::limits::MAX_SMTP_FIELD_BYTES;
 use hyperverge_control_core::notification::smtp::SmtpSecurity;
+use hyperverge_protocol::placeholders::url_encode;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use url::Host;
@@ -97,16 +98,12 @@ impl OrganisationSmtp {
         let login = if self.username.is_empty() {
             String::new()
         } else {
-            let password = percent_encode(self.password.expose());
-            format!("{}:{password}@", percent_encode(&self.username))
+            let password = url_encode(self.password.expose());
+            format!("{}:{password}@", url_encode(&self.username))
         };
         let host = self.parsed_host().map(|host| host.to_string()).unwrap_or_default();
         Secret::new(format!("{scheme}://{login}{host}:{}{query}", self.port))
     }
-}
-
-fn percent_encode(text: &str) -> String {
-    url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //! them.
 
 use crate::ids::OrganisationId;
+use encoding_rs::UTF_8;
 use serde_json::Value;
 use std::fmt;
 use std::str::FromStr;
@@ -99,8 +100,8 @@ impl SecretSource {
         if self.key.is_none() && self.manager != SecretManagerKind::Vault {
             return Ok(text);
         }
-        let Ok(Value::Object(fields)) = serde_json::from_str(text.trim_start_matches('\u{feff}'))
-        else {
+        let (json, _) = UTF_8.decode_with_bom_removal(text.as_bytes());
+        let Ok(Value::Object(fields)) = serde_json::from_str(&json) else {
             return Err(SelectKeyError::NotAnObject);
         };
         let sole_value = fields.values().next().filter(|_| fields.len() == 1);

@@ -8,6 +8,7 @@ pub use json::Json;
 pub use spaces::normalise_spaces;
 
 use anyhow::{Context, Result};
+use hyperverge_platform::text;
 use serde_json::Value;
 use serde_saphyr::UserMessageFormatter;
 use std::path::Path;
@@ -19,7 +20,7 @@ const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
 /// Maximum number of nodes in a YAML file.
 pub(super) const MAX_YAML_NODES: usize = 4_000_000;
 
-/// Reads a YAML or JSON file that contains a single document, detecting its text encoding.
+/// Reads a YAML or JSON file that contains a single document.
 pub(super) fn read_document(path: &Path) -> Result<Value> {
     let mut documents = read_documents(path)?;
     anyhow::ensure!(documents.len() <= 1, "{} contains multiple YAML documents", path.display());
@@ -72,42 +73,17 @@ pub fn format_yaml_error(error: &serde_saphyr::Error) -> String {
     error.render_with_formatter(&UserMessageFormatter)
 }
 
-/// Reads a text file, detecting its encoding.
+/// Reads and decodes a text file.
 pub(super) fn read_text(path: &Path) -> Result<String> {
     let name = path.display();
     let size = std::fs::metadata(path).with_context(|| format!("cannot read {name}"))?.len();
     anyhow::ensure!(size <= MAX_FILE_BYTES, "{name} is larger than {MAX_FILE_BYTES} bytes");
-    Ok(decode_text(&std::fs::read(path).with_context(|| format!("cannot read {name}"))?))
-}
-
-/// Decodes text as UTF-8 or a common Windows encoding: UTF-16 or Windows-1252.
-pub fn decode_text(bytes: &[u8]) -> String {
-    // Treat any valid multi-byte sequence as evidence of UTF-8, because Windows-1252 text almost
-    // never contains one.
-    let has_utf8 = || bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
-    let is_utf8 = std::str::from_utf8(bytes).is_ok() || has_utf8();
-    let encoding = match bytes {
-        [1..=0x7f, 0, ..] => encoding_rs::UTF_16LE,
-        [0, 1..=0x7f, ..] => encoding_rs::UTF_16BE,
-        _ if is_utf8 => encoding_rs::UTF_8,
-        _ => encoding_rs::WINDOWS_1252,
-    };
-    // A byte order mark overrides the encoding.
-    encoding.decode(bytes).0.into_owned()
+    text::read_file(path).with_context(|| format!("cannot read {name}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn decodes_windows_text_encodings() {
-        let yaml = "a: \"ü\"\r\n";
-        let utf16: Vec<u8> = yaml.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(decode_text(&[&[0xff, 0xfe], utf16.as_slice()].concat()), yaml);
-        assert_eq!(decode_text(&[b"\xef\xbb\xbf", yaml.as_bytes()].concat()), yaml);
-        assert_eq!(decode_text(b"a: \"\xfc\"\r\n"), yaml);
-    }
 
     #[test]
     fn yaml_integer_beyond_64_bits_is_rounded_like_json() {

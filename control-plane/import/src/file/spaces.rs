@@ -8,12 +8,8 @@ use std::borrow::Cow;
 const NO_BREAK_SPACES: [char; 3] = ['\u{a0}', '\u{2007}', '\u{202f}'];
 
 /// Replaces the no-break spaces in indentation and around keys and values. Those inside values are
-/// preserved. Also removes the byte order marks of concatenated files.
+/// preserved.
 pub fn normalise_spaces(document: &str) -> Cow<'_, str> {
-    if document.is_ascii() {
-        return document.into();
-    }
-    let document = document.replace("\n\u{feff}", "\n").replace("\u{feff}---", "\n---");
     if !document.contains(NO_BREAK_SPACES) {
         return document.into();
     }
@@ -112,12 +108,6 @@ fn push_inline(text: &str, output: &mut String) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn byte_order_marks_between_documents_are_removed() {
-        let documents = "a: 1\n---\n\u{feff}b: 2\u{feff}---\nc: 3\n";
-        assert_eq!(normalise_spaces(documents), "a: 1\n---\nb: 2\n---\nc: 3\n");
-    }
 
     #[test]
     fn only_spaces_outside_values_are_replaced() {

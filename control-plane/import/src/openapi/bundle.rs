@@ -4,8 +4,8 @@
 //! Each file is embedded under the `x-files` key, and references are rewritten to point there.
 
 use super::document::{FILES_KEY, MAX_DOCUMENT_NODES, parse};
-use crate::file::decode_text;
 use anyhow::{Result, anyhow, ensure};
+use hyperverge_platform::text;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use url::Url;
@@ -37,7 +37,7 @@ pub struct Bundle {
 impl Bundle {
     /// Parses the root document, whose `file:` or `http(s):` URL is `location`.
     pub fn new(content: &[u8], location: Url) -> Result<Self> {
-        let root = parse(&decode_text(content), MAX_DOCUMENT_NODES);
+        let root = parse(&text::decode(content)?, MAX_DOCUMENT_NODES);
         let mut root = super::document::extract_document(
             root.map_err(|error| anyhow!("the file is not valid YAML or JSON: {error}"))?,
         );
@@ -74,14 +74,15 @@ impl Bundle {
         );
 
         let content = content.map_err(|error| error.to_string());
-        let file =
-            content.and_then(|content| match parse(&decode_text(&content), MAX_DOCUMENT_NODES) {
-                Ok(mut value) if value.is_object() || value.is_array() => {
-                    self.rewrite_references(&mut value, location);
-                    Ok(value)
-                }
-                _ => Err("the file is not valid YAML or JSON".to_owned()),
-            });
+        let content =
+            content.and_then(|bytes| text::decode(&bytes).map_err(|error| error.to_string()));
+        let file = content.and_then(|content| match parse(&content, MAX_DOCUMENT_NODES) {
+            Ok(mut value) if value.is_object() || value.is_array() => {
+                self.rewrite_references(&mut value, location);
+                Ok(value)
+            }
+            _ => Err("the file is not valid YAML or JSON".to_owned()),
+        });
         self.files.insert(self.relative_name(location), file.unwrap_or_else(Value::String));
         Ok(())
     }

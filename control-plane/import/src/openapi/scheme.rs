@@ -4,9 +4,9 @@
 
 use super::document::{array_items, to_unquoted_string};
 use super::request::{ParameterLocation, RequestBuilder};
-use super::style;
 use crate::draft::Draft;
 use hyperverge_protocol::monitor::{Auth, Basic, Oauth2};
+use hyperverge_protocol::placeholders::url_encode;
 use serde_json::Value;
 use url::Url;
 
@@ -107,7 +107,7 @@ pub(super) fn apply(
         }),
         SecurityScheme::ApiKey(location, name) => {
             let name = if location == ParameterLocation::Query {
-                style::percent_encode(name)
+                url_encode(name)
             } else {
                 name.to_owned()
             };

@@ -2,18 +2,13 @@
 //! `collectionFormat`.
 
 use super::document::{Version, object_entries, to_unquoted_string};
+use hyperverge_protocol::placeholders::url_encode;
 use serde_json::Value;
-use url::form_urlencoded::byte_serialize;
-
-/// Percent-encodes a string so that it is safe in any part of a URL.
-pub(super) fn percent_encode(text: &str) -> String {
-    byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
-}
 
 /// Serialises the value that replaces `{name}` in a path template.
 pub(super) fn serialize_path(parameter: &Value, name: &str, value: &Value) -> String {
     let is_exploded = parameter["explode"] == true;
-    let parts = encode_elements(value, is_exploded, percent_encode);
+    let parts = encode_elements(value, is_exploded, url_encode);
     match parameter["style"].as_str() {
         Some("label") => format!(".{}", parts.join(if is_exploded { "." } else { "," })),
         Some("matrix") if is_exploded && value.is_object() => format!(";{}", parts.join(";")),
@@ -48,15 +43,15 @@ pub(super) fn serialize_query(
         }
         Value::Array(_) if is_exploded => explode(name, value),
         _ => vec![(
-            percent_encode(name),
-            encode_elements(value, false, percent_encode).join(delimiter(parameter)),
+            url_encode(name),
+            encode_elements(value, false, url_encode).join(delimiter(parameter)),
         )],
     }
 }
 
 /// Repeats `name` for each item of an array, and uses `name[key]` for each property of an object.
 fn explode(name: &str, value: &Value) -> Vec<(String, String)> {
-    let encode_pair = |value| (percent_encode(name), percent_encode(&to_unquoted_string(value)));
+    let encode_pair = |value| (url_encode(name), url_encode(&to_unquoted_string(value)));
     match value {
         Value::Object(_) => object_entries(value)
             .flat_map(|(key, field)| explode(&format!("{name}[{key}]"), field))

@@ -12,6 +12,7 @@ use crate::{
     ImportOutput, blackbox, file, gatus, openapi, openstatus, postman, uptime_kuma, urls, variables,
 };
 use anyhow::{Context, Result, anyhow, ensure};
+use hyperverge_platform::text;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -125,7 +126,7 @@ async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Resu
         }
         Format::Urls => {
             let file = exactly_one(files, "file")?;
-            imported = urls::import_into(&file::decode_text(&file.content), &file.name, imported)?;
+            imported = urls::import_into(&decode_file(&file)?, &file.name, imported)?;
         }
         Format::UptimeKuma => {
             let file = exactly_one(files, "file")?;
@@ -147,8 +148,12 @@ fn exactly_one<T>(items: Vec<T>, item_name: &str) -> Result<T> {
     Ok(item)
 }
 
+fn decode_file(file: &File) -> Result<String> {
+    text::decode(&file.content).map_err(|error| anyhow!("cannot read {}: {error}", file.name))
+}
+
 fn parse_file(file: &File, parse: ParseFn, budget: &MemoryBudget) -> Result<Vec<Value>> {
-    let values = budget.parse(&file::decode_text(&file.content), parse);
+    let values = budget.parse(&decode_file(file)?, parse);
     values.map_err(|error| anyhow!("{} is not valid YAML or JSON: {error}", file.name))
 }
 

@@ -52,7 +52,7 @@ pub(super) fn ensure_quotes_are_closed(text: &str, delimiter: u8) -> Result<()> 
 
 /// Removes padding, quotes that follow a space, and the `="…"` that keeps a number as text in Excel.
 fn unquote(cell: &str) -> String {
-    let cell = cell.trim_matches(|c: char| c.is_whitespace() || "\u{feff}\u{200b}".contains(c));
+    let cell = cell.trim_matches(|c: char| c.is_whitespace() || c == '\u{200b}');
     let quoted = cell.strip_prefix('"').or_else(|| cell.strip_prefix("=\""));
     quoted.and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell).to_owned()
 }

@@ -11,7 +11,7 @@ use crate::input::JsonBody;
 use crate::limits::MAX_APPLY_RESOURCE_BYTES;
 use crate::problem::truncate_name;
 use crate::resource::Kind;
-use crate::weight::{self, BYTE_ORDER_MARK};
+use crate::weight;
 use bytes::Bytes;
 use hyperverge_api_types::MAX_PREVIOUS_NAMES;
 use hyperverge_control_base::settings::LimitsSettings;
@@ -63,11 +63,10 @@ pub(super) fn parse(
     limits: &LimitsSettings,
     memory: &RequestMemory,
 ) -> Result<(ApplyOptions, Vec<RawResource>), Problem> {
-    let json = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
-    let list = match serde_json::from_slice::<ResourcesField>(json) {
+    let list = match serde_json::from_slice::<ResourcesField>(body) {
         Ok(parsed) => parsed.resources.map(RawValue::get).filter(|list| list.starts_with('[')),
         // Fall through to the regular parser, which gives better error messages.
-        Err(_) if estimate_resource_memory(json).is_ok() => None,
+        Err(_) if estimate_resource_memory(body).is_ok() => None,
         Err(error) if error.is_data() => None,
         Err(error) => return Err(invalid_json_error(&error)),
     };

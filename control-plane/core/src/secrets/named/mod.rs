@@ -18,6 +18,7 @@ pub use monitor::{
 };
 
 use super::MARKER;
+use encoding_rs::UTF_8;
 use hyperverge_protocol::limits::MAX_NAME_BYTES;
 use hyperverge_protocol::placeholders::{secret_name, split_template, url_encode};
 use hyperverge_protocol::problem::FieldProblem;
@@ -70,7 +71,8 @@ pub fn is_valid_name(name: &str) -> bool {
 
 /// Validates a secret value, and strips the trailing newline that files and `echo` add.
 pub fn normalise_value(value: &str) -> Result<String, SecretValueError> {
-    let value = value.strip_prefix('\u{feff}').unwrap_or(value).trim_end_matches(['\r', '\n']);
+    let (value, _) = UTF_8.decode_with_bom_removal(value.as_bytes());
+    let value = value.trim_end_matches(['\r', '\n']);
     if value.trim().is_empty() || value.len() > MAX_VALUE_BYTES {
         return Err(SecretValueError::InvalidLength);
     }
