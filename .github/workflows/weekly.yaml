@@ -59,10 +59,10 @@ jobs:
           - twins
         # `release-format` selects a release from testing/scenarios/released/releases.txt.
         include:
-          - { name: fallback, release-format: 5 }
-          - { name: pacing, release-format: 5 }
-          - { name: rolling-upgrade, release-format: 5 }
-          - { name: restore, release-format: 5 }
+          - { name: fallback, release-format: 6 }
+          - { name: pacing, release-format: 6 }
+          - { name: rolling-upgrade, release-format: 6 }
+          - { name: restore, release-format: 6 }
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

@@ -331,7 +331,8 @@ mod tests {
     fn released_metrics_keep_their_names_kinds_and_labels() {
         let metrics = Metrics::new();
         let text = metrics.render();
-        for line in include_str!("../../testing/scenarios/released/agent-metrics.txt").lines() {
+        for line in include_str!("../../testing/scenarios/released/names/agent-metrics.txt").lines()
+        {
             let fields: Vec<_> = line.split(' ').collect();
             let name = fields[0];
             let kind = fields[1];

@@ -117,7 +117,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
     spec:
       automountServiceAccountToken: false
-      # Versions before 0.5 mistake service link variables for settings.
+      # Service link variables can look like settings, and the control plane has no use for them.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext:

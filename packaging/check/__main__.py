@@ -3,7 +3,7 @@
     scripts/package-check [RELEASED]      as root, after `make release KEY=…`
 
 The packages' users run the packages' programs with the packages' configuration, changed as an operator would. RELEASED is a
-folder with packages of version 0.1.0: then these are installed first, and upgraded while the agent has no control plane.
+folder with packages of the latest release: then these are installed first, and upgraded while the agent has no control plane.
 """
 
 import contextlib
@@ -41,7 +41,7 @@ def upgrade(product: Product, manager: Manager) -> None:
     missing = set(range(slots[0], slots[-1])) - set(slots)
     if missing:
         fail(f"of {len(slots)} checks {len(missing)} are missing after the upgrade")
-    say(f"upgraded from version 0.1.0: all of {len(slots)} checks are stored")
+    say(f"upgraded from the latest release: all of {len(slots)} checks are stored")
     # The service would restart it.
     product.stop("agent")
     product.start("agent", "run")

@@ -8,7 +8,7 @@ from root import TARGET, Root, fail, run_here
 
 RELEASE = TARGET / "release-tree"
 PACKAGES = ["hyperverge-control-plane", "hyperverge-agent", "hyperverge-cli"]
-# The version 0.1.0 had no package of the command line.
+# The packages whose state must survive an upgrade.
 RELEASED = PACKAGES[:2]
 APT_ONLY_OURS = ["-o", "Dir::Etc::sourcelist=/etc/apt/sources.list.d/hyperverge.list", "-o", "Dir::Etc::sourceparts=-"]
 

@@ -5,15 +5,8 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/agent.toml");
-/// The `agent.toml` files shipped in earlier releases (formats 1 to 5). Existing installations use
-/// edited copies of these files.
-const RELEASED_CONFIGS: [&str; 5] = [
-    include_str!("../../../testing/scenarios/released/agent.toml"),
-    include_str!("../../../testing/scenarios/released/format-2/agent.toml"),
-    include_str!("../../../testing/scenarios/released/format-3/agent.toml"),
-    include_str!("../../../testing/scenarios/released/format-4/agent.toml"),
-    include_str!("../../../testing/scenarios/released/format-5/agent.toml"),
-];
+/// The file shipped with the latest release. Existing installations use edited copies of it.
+const RELEASED_CONFIG: &str = include_str!("../../../testing/scenarios/released/names/agent.toml");
 
 /// Uncomments every `#key = value` line. Prose comments are left alone, because they have a space
 /// after the `#`.
@@ -39,10 +32,11 @@ fn commented_out_config_keys_are_valid_and_match_defaults() {
 }
 
 #[test]
-fn config_keys_from_earlier_releases_keep_their_defaults() {
-    for file in RELEASED_CONFIGS {
-        assert_eq!(layered::<Config>(Some(&uncomment_all_keys(file)), &[]), Ok(Config::default()));
-    }
+fn released_config_keys_keep_their_defaults() {
+    assert_eq!(
+        layered::<Config>(Some(&uncomment_all_keys(RELEASED_CONFIG)), &[]),
+        Ok(Config::default())
+    );
 }
 
 #[test]

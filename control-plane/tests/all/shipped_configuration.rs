@@ -6,15 +6,9 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/control-plane.toml");
-/// The configuration files shipped with earlier releases (format versions 1 to 5), which
-/// installations still use with local changes.
-const RELEASED_CONFIGS: [&str; 5] = [
-    include_str!("../../../testing/scenarios/released/control-plane.toml"),
-    include_str!("../../../testing/scenarios/released/format-2/control-plane.toml"),
-    include_str!("../../../testing/scenarios/released/format-3/control-plane.toml"),
-    include_str!("../../../testing/scenarios/released/format-4/control-plane.toml"),
-    include_str!("../../../testing/scenarios/released/format-5/control-plane.toml"),
-];
+/// The file shipped with the latest release. Existing installations use edited copies of it.
+const RELEASED_CONFIG: &str =
+    include_str!("../../../testing/scenarios/released/names/control-plane.toml");
 
 /// Uncomments every `#key = value` line. Prose comments are unaffected, because they have a space
 /// after the `#`.
@@ -40,16 +34,11 @@ fn commented_settings_match_defaults() {
 }
 
 #[test]
-fn released_configs_match_current_defaults() {
-    let mut released_settings = RELEASED_CONFIGS
-        .map(|file| layered::<Settings>(Some(&uncomment_all_settings(file)), &[]).unwrap());
-    // The oldest release had a shorter default retention, because its results took 60 times more
-    // space.
-    assert_eq!(released_settings[0].retention.results_days, 30);
-    released_settings[0].retention = Settings::default().retention;
-    for settings in released_settings {
-        assert_eq!(settings, Settings::default());
-    }
+fn released_settings_keep_their_defaults() {
+    assert_eq!(
+        layered::<Settings>(Some(&uncomment_all_settings(RELEASED_CONFIG)), &[]),
+        Ok(Settings::default())
+    );
 }
 
 #[test]

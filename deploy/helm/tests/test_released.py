@@ -1,4 +1,4 @@
-"""Tests for upgrading from earlier releases of the Helm chart. Old values files must still work."""
+"""Tests for upgrading from the latest release of the Helm chart. Its values files must still work."""
 
 import shutil
 import subprocess
@@ -11,10 +11,7 @@ from chart import CHART_DIR, REPOSITORY_ROOT, all_containers, env_vars, pod_spec
 RELEASE_LIST_LINES = (
     (REPOSITORY_ROOT / "testing/scenarios/released/releases.txt").read_text().splitlines()
 )
-# The first release has no Helm chart.
-RELEASE_COMMITS = [
-    line.split()[1] for line in RELEASE_LIST_LINES if line.split()[0] not in ("#", "1")
-]
+RELEASE_COMMIT = RELEASE_LIST_LINES[-1].split()[1]
 AGENT_HELM_VALUES = (
     "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelector: { zone: a } } }"
 )
@@ -60,17 +57,10 @@ def fields_preserved_by_upgrade(item):
     main_container = all_containers(item)[-1]
     spec = {key: value for key, value in item["spec"].items() if key != "template"}
     placement = [pod_spec(item).get(key) for key in ("nodeSelector", "imagePullSecrets", "volumes")]
-    # Earlier charts don't set PROXIED_METRICS, so leave it out of the comparison. The variable was
-    # added on purpose, to hide /metrics from the ingress.
-    variables = {
-        name: value
-        for name, value in env_vars(main_container).items()
-        if name != "HYPERVERGE_SERVER__PROXIED_METRICS"
-    }
     return (
         spec,
         placement,
-        variables,
+        env_vars(main_container),
         main_container["image"].rsplit(":")[0],
         main_container["resources"],
         main_container.get("ports"),
@@ -78,21 +68,18 @@ def fields_preserved_by_upgrade(item):
 
 
 class Released(unittest.TestCase):
-    def released_charts(self):
-        for commit in RELEASE_COMMITS:
-            directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
-            archive = subprocess.check_output(
-                ["git", "archive", commit, "deploy/helm"], cwd=REPOSITORY_ROOT
-            )
-            subprocess.run(
-                ["tar", "--extract", "--directory", directory], input=archive, check=True
-            )
-            yield commit, directory / "deploy/helm/hyperverge"
+    def setUp(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        archive = subprocess.check_output(
+            ["git", "archive", RELEASE_COMMIT, "deploy/helm"], cwd=REPOSITORY_ROOT
+        )
+        subprocess.run(["tar", "--extract", "--directory", directory], input=archive, check=True)
+        self.released_chart = directory / "deploy/helm/hyperverge"
 
-    def assert_upgrades(self, values, released_chart, chart):
-        old_objects = render_chart(values, released_chart)
+    def assert_upgrades(self, values, chart):
+        old_objects = render_chart(values, self.released_chart)
         new_objects = render_chart(values, chart)
-        self.assertLessEqual(new_objects.keys() - old_objects.keys(), {"Service/hv-nowhere"})
+        self.assertEqual(new_objects.keys(), old_objects.keys())
         for name, item in old_objects.items():
             self.assertEqual(
                 fields_preserved_by_upgrade(item),
@@ -101,14 +88,10 @@ class Released(unittest.TestCase):
             )
 
     def test_released_values_render_the_same_workloads(self):
-        for commit, released_chart in self.released_charts():
-            with self.subTest(commit):
-                for values in RELEASED_HELM_VALUES:
-                    self.assert_upgrades(values, released_chart, CHART_DIR)
+        for values in RELEASED_HELM_VALUES:
+            self.assert_upgrades(values, CHART_DIR)
 
     def test_reuse_values_works_without_the_new_defaults(self):
-        for commit, released_chart in self.released_charts():
-            with self.subTest(commit):
-                chart = shutil.copytree(CHART_DIR, released_chart.parent / "reused")
-                shutil.copy(released_chart / "values.yaml", chart)
-                self.assert_upgrades(AGENT_HELM_VALUES, released_chart, chart)
+        chart = shutil.copytree(CHART_DIR, self.released_chart.parent / "reused")
+        shutil.copy(self.released_chart / "values.yaml", chart)
+        self.assert_upgrades(AGENT_HELM_VALUES, chart)

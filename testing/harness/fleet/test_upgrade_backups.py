@@ -1,6 +1,6 @@
 """Tests for the automatic backup that precedes a schema migration.
 
-The tests start from a database that version 0.5.0 saved. They mount a disk, so they need a mount
+The tests start from a database that version 0.6.0 saved. They mount a disk, so they need a mount
 namespace. They also need a network namespace, so that the saved notification channels can't be
 contacted.
 """
@@ -17,7 +17,7 @@ import pytest
 
 from .case import REPO_ROOT, FleetCase
 
-RELEASED_DATABASE_ARCHIVE = REPO_ROOT / "testing/scenarios/released/format-5/sqlite.tar.gz"
+RELEASED_DATABASE_ARCHIVE = REPO_ROOT / "testing/scenarios/released/format-6/sqlite.tar.gz"
 
 
 def schema_version(database: Path) -> int:
@@ -50,8 +50,8 @@ class UpgradeBackups(FleetCase):
         return backup
 
     def test_first_start_takes_a_backup_that_restores(self) -> None:
-        """Set RELEASED_BIN to the 0.5.0 binaries to restore the backup with that version."""
-        (self.backup_dir / "before-upgrade-to-0.5.0.backup").touch()
+        """Set RELEASED_BIN to the 0.6.0 binaries to restore the backup with that version."""
+        (self.backup_dir / "before-upgrade-to-0.6.0.backup").touch()
         for command in (["keys", "list"], ["keys", "reset"], ["check-config"]):
             self.control_plane.run(*command)
         self.assertEqual(schema_version(self.database), self.released_schema)

@@ -18,12 +18,7 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Upgrade an installation from the binaries in RELEASED to those in HYPERVERGE_TEST_BIN_DIR.
-    Upgrade {
-        released: PathBuf,
-        /// The storage format version of the released binaries.
-        #[arg(long, default_value_t = 1)]
-        format: u8,
-    },
+    Upgrade { released: PathBuf },
     /// Create an installation with the binaries in RELEASED and save it to FOLDER.
     Record {
         released: PathBuf,
@@ -32,7 +27,7 @@ enum Command {
         #[arg(long)]
         postgres: bool,
         /// The storage format version of the released binaries.
-        #[arg(long, default_value_t = 1)]
+        #[arg(long)]
         format: u8,
     },
     /// Print the subcommands and flags of the binaries in FOLDER.
@@ -45,7 +40,7 @@ enum Command {
 #[expect(clippy::print_stdout, reason = "a command line speaks to its terminal")]
 async fn main() -> Result<()> {
     match Arguments::parse().command {
-        Command::Upgrade { released, format } => upgrade::upgrade(&released, format).await,
+        Command::Upgrade { released } => upgrade::upgrade(&released).await,
         Command::Record { released, folder, postgres, format } => {
             record_installation(&released, &folder, postgres, format).await
         }
@@ -86,6 +81,9 @@ async fn record_installation(
         if format >= 4 { Some(installation::populate_format_4(&mut testbed).await?) } else { None };
     let format_5_secrets =
         if format >= 5 { Some(installation::populate_format_5(&mut testbed).await?) } else { None };
+    if format >= 6 {
+        installation::populate_format_6(&testbed).await?;
+    }
     // Add the data for storage format 3 last, because it includes an alert escalation that must
     // still be in progress when the control plane stops.
     if format >= 3 {

@@ -24,11 +24,11 @@ const MIN_DOWNTIME: Duration = Duration::from_secs(15);
 /// The affected resource and state of each incident, keyed by incident ID.
 type IncidentStates = BTreeMap<String, String>;
 
-/// Creates an installation with the binaries in `released_dir`, which use the storage format
-/// `format`, and upgrades it to the binaries under test.
+/// Creates an installation with the binaries in `released_dir`, and upgrades it to the binaries
+/// under test.
 ///
 /// Fails if any data is lost or changed, or if the upgrade causes an incident.
-pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
+pub async fn upgrade(released_dir: &Path) -> Result<()> {
     let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
@@ -39,9 +39,7 @@ pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
     let mut testbed = Testbed::start(setup).await?;
     print_line("the released programs run; making an installation");
     installation::populate(&testbed).await?;
-    if format >= 3 {
-        installation::populate_format_3(&testbed).await?;
-    }
+    installation::populate_format_3(&testbed).await?;
 
     let new_binaries = environment::binaries()?;
     let incidents = replace_control_plane(&mut testbed, new_binaries.control_plane).await?;
@@ -66,12 +64,10 @@ pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
     check_results(&testbed, &database, "today's agents").await?;
     ensure_same_incidents(&testbed, &incidents).await?;
     drop(database);
-    if format >= 3 {
-        installation::check_format_3(&testbed, upgraded_at).await?;
-        print_line(
-            "secrets, objectives, reports, the group, the acknowledgement and the escalation go on",
-        );
-    }
+    installation::check_format_3(&testbed, upgraded_at).await?;
+    print_line(
+        "secrets, objectives, reports, the group, the acknowledgement and the escalation go on",
+    );
     testbed.finish().await
 }
 

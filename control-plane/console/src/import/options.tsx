@@ -132,7 +132,6 @@ function OpenApiOptions(props: OptionsProps): JSX.Element {
           value={draft.checksContentType}
           change={(checksContentType) => change({ checksContentType })}
         />
-        <p class="hint">These options require agent version 0.4.0 or later.</p>
       </fieldset>
     </>
   );

@@ -14,8 +14,6 @@ export interface PageOutline {
   headings: Heading[];
   /** The words that occur repeatedly on the page, most frequent first. */
   topics: string;
-  /** Whether the page has moved, and only contains a link to its new location. */
-  isRedirectStub: boolean;
 }
 
 export interface RenderedPage {
@@ -131,13 +129,10 @@ export function renderPage(file: string, text: string): RenderedPage {
   if (titleIndex >= 0) tokens.splice(titleIndex, 3);
 
   const title = headings.find(({ level }) => level === 1)?.text ?? file;
-  const isRedirectStub =
-    tokens.filter(({ level, nesting }) => level === 0 && nesting >= 0).length <= 1;
   const outline = {
     title,
     headings: headings.filter(({ level }) => level > 1),
     topics: extractTopics(tokens),
-    isRedirectStub,
   };
 
   return { outline, html: markdown.renderer.render(tokens, markdown.options, {}) };

@@ -81,15 +81,9 @@ interface StepsProps {
 function AgentSteps({ installation, address }: StepsProps): JSX.Element {
   if (installation === "package") {
     return (
-      <>
-        <CopyableCommand
-          text={`sudo hyperverge-agent allow ${address} && sudo systemctl restart hyperverge-agent`}
-        />
-        <p class="hint">
-          Agents up to 0.3.0 don't have this command. Add the address to <code>[egress] allow</code>{" "}
-          in <code>/etc/hyperverge/agent.toml</code> instead.
-        </p>
-      </>
+      <CopyableCommand
+        text={`sudo hyperverge-agent allow ${address} && sudo systemctl restart hyperverge-agent`}
+      />
     );
   }
 

@@ -3,7 +3,7 @@ import { MANUAL_PAGES, type ManualPage } from "../manual/pages";
 import { type SearchEntry, toIndexedEntry } from "./rank";
 
 /** Only the titles of these pages are indexed, because their text would match most queries. */
-const TITLE_ONLY_PAGE_PATTERN = /^\/manual($|\/(development|benchmarks|upgrades))/;
+const TITLE_ONLY_PAGE_PATTERN = /^\/manual($|\/(development|benchmarks))/;
 
 const KEYWORDS_BY_PAGE: Record<string, string[]> = {
   "single-sign-on": ["SSO", "OIDC", "OpenID Connect"],
@@ -37,5 +37,5 @@ function manualPageEntries(path: string, { title, headings, topics }: ManualPage
 }
 
 export const MANUAL_ENTRIES = [...MANUAL_PAGES]
-  .flatMap(([path, page]) => (page.isRedirectStub ? [] : manualPageEntries(path, page)))
+  .flatMap(([path, page]) => manualPageEntries(path, page))
   .map(toIndexedEntry);

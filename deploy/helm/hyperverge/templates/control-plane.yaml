@@ -47,7 +47,7 @@ spec:
       serviceAccountName: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: {{ $account.mountToken | default false }}
-      # Versions before 0.5 mistake service link variables for settings.
+      # Service link variables can look like settings, and the control plane has no use for them.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext: {{- include "hyperverge.podSecurity" . | nindent 8 }}
@@ -67,9 +67,8 @@ spec:
           {{- $advertise := prepend ($plane.advertise | default list) (include "hyperverge.linkAddress" .) }}
           {{- $_ := set $env "HYPERVERGE_LINK__ADVERTISE" (join "," $advertise) }}
           {{- with $plane.trustedProxies }}{{ $_ := set $env "HYPERVERGE_SERVER__TRUSTED_PROXIES" (join "," .) }}{{ end }}
-          {{- /* Hides /metrics behind any proxy, including routes outside this chart. Versions before 0.4 reject this setting. */}}
-          {{- $isOlder := regexMatch "^v?0[.][0-3]([.]|$)" (toString .Values.image.tag) }}
-          {{- if not (or $plane.ingress.metrics $isOlder) }}{{ $_ := set $env "HYPERVERGE_SERVER__PROXIED_METRICS" "false" }}{{ end }}
+          {{- /* Hides /metrics behind any proxy, including routes outside this chart. */}}
+          {{- if not $plane.ingress.metrics }}{{ $_ := set $env "HYPERVERGE_SERVER__PROXIED_METRICS" "false" }}{{ end }}
           {{- range $name, $secret := dict "HYPERVERGE_DATABASE__URL" $plane.database.secret "HYPERVERGE_MAIL__SMTP_URL" $plane.mail.secret }}
           {{- with $secret }}{{ $_ := set $env $name (dict "secretKeyRef" (dict "name" (toString .) "key" "url")) }}{{ end }}
           {{- end }}

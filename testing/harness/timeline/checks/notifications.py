@@ -14,10 +14,8 @@ from .incidents import matching_incidents
 INCIDENT_OPENED = "incident.opened"
 INCIDENT_RESOLVED = "incident.resolved"
 # The control plane drops a pending alert if too few regions are still failing. This pattern matches
-# the timeline entry that says so. It also matches the wording of releases up to 0.4.0.
-BELOW_QUORUM_MESSAGE = re.compile(
-    "too few regions were still failing|fell below its quorum before the notification was due"
-)
+# the timeline entry that says so.
+BELOW_QUORUM_MESSAGE = re.compile("too few regions were still failing")
 # An incident's notifications must follow one of these sequences. Each notification is written as
 # (type, `opening_included`). The comparison ignores `incident.widened` notifications.
 VALID_NOTIFICATION_SEQUENCES = (

@@ -9,8 +9,7 @@ from harness.spans import Span
 from ..limits import CONSISTENCY_TOLERANCE_SECONDS
 from ..truth import GroundTruth
 
-# Releases up to 0.4.0 use the second headline.
-OPERATIONAL_HEADLINES = ("All systems operational", "Everything is up")
+OPERATIONAL_HEADLINE = "All systems operational"
 
 
 def is_down(truth: GroundTruth, at: float) -> bool:
@@ -46,12 +45,12 @@ def check_current_state(truth: GroundTruth, observations: Observations) -> Itera
     if view.page.at < truth.span.end:
         yield "the page is older than the end of the round"
     elif truth.log.deleted:
-        if view.page.headline in OPERATIONAL_HEADLINES:
+        if view.page.headline == OPERATIONAL_HEADLINE:
             yield f"the page says {view.page.headline!r}, although the monitor of a component was deleted"
     elif all(track.at(view.page.at) == "up" for track in truth.history):
         if view.part.state != "up":
             yield f"the component is {view.part.state}, although its monitor is up"
-        if view.page.headline not in OPERATIONAL_HEADLINES and all(
+        if view.page.headline != OPERATIONAL_HEADLINE and all(
             part.state == "up" for part in view.page.parts.values()
         ):
             yield f"the page says {view.page.headline!r}, although all components are up"

@@ -9,6 +9,7 @@ mod format_2;
 mod format_3;
 mod format_4;
 mod format_5;
+mod format_6;
 mod open;
 mod pack;
 mod releases;
@@ -20,6 +21,7 @@ pub use format_4::{RecordedToken, check_format_4, populate_format_4};
 pub use format_5::{
     Format5Secrets, check_format_5, check_open_incidents_stay_silent, populate_format_5,
 };
+pub use format_6::{check_format_6, populate_format_6};
 pub use open::{open, read_recording};
 pub use pack::pack;
 pub use releases::Release;

@@ -21,6 +21,11 @@ impl Release {
         RELEASES_TABLE.lines().filter(|line| !line.starts_with('#')).map(Self::parse).collect()
     }
 
+    /// Returns the most recent release.
+    pub fn latest() -> Result<Self> {
+        Self::all()?.pop().context("no release is listed")
+    }
+
     /// Returns the release that uses the given storage format.
     pub fn for_format(format: u8) -> Result<Self> {
         let matching_release = Self::all()?.into_iter().find(|release| release.format == format);

@@ -8,7 +8,8 @@ use tokio::process::Command;
 
 const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
 const PYTHON_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
-const INSTALLATION_ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/sqlite.tar.gz");
+const INSTALLATION_ARCHIVE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/released/format-1/sqlite.tar.gz");
 
 #[tokio::test]
 async fn openapi_document_is_valid() -> Result<()> {

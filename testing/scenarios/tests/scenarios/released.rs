@@ -23,11 +23,15 @@ const PLANT_DELETED_TOKENS: &str = "PRAGMA secure_delete = OFF;
     CREATE TABLE planted AS SELECT replace(hex(zeroblob(600000)), '00', 'a-token') AS tokens;
     DROP TABLE planted";
 /// The exact API differences that are expected after an upgrade, because charts show response time
-/// as the sum of the request phases (see `docs/upgrades.md`).
+/// as the sum of the request phases.
 const EXPECTED_DIFFERENCES: &str = include_str!("../../released/format-2/corrected.txt");
 /// For this long after a recording, the API treats the stopped agents as lagging, and therefore
 /// reports healthy monitors as `unknown`.
 const AGENT_LAG_PERIOD: SignedDuration = SignedDuration::from_hours(6);
+/// The API paths whose responses a restore preserves. It changes sessions, tokens and deliveries.
+const RESTORED_PATHS: [&str; 6] =
+    ["monitors", "channels", "routes", "secrets", "status-pages", "objectives"];
+const PASSPHRASE: (&str, &str) = ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse battery staple");
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,6 +82,61 @@ async fn upgrades_format_5_on_sqlite() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrades_format_5_on_postgres() -> Result<()> {
     check_upgrade(5, "postgres.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_format_6_on_sqlite() -> Result<()> {
+    check_upgrade(6, "sqlite.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upgrades_format_6_on_postgres() -> Result<()> {
+    check_upgrade(6, "postgres.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restores_backup_of_each_format_on_sqlite() -> Result<()> {
+    check_restores("sqlite.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restores_backup_of_each_format_on_postgres() -> Result<()> {
+    check_restores("postgres.tar.gz").await
+}
+
+/// Backs up each recorded installation, deletes its files, and restores them. `backup` doesn't
+/// migrate, so the backup has the release's schema.
+async fn check_restores(archive: &str) -> Result<()> {
+    for release in Release::all()? {
+        let (mut testbed, mut recording) = installation::open(&release.dir.join(archive)).await?;
+        let backup = tempfile::NamedTempFile::new()?;
+        let backup = backup.path().to_str().context("the path is not UTF-8")?;
+        testbed
+            .control_plane
+            .run_command(&["backup", "--overwrite", backup], &[PASSPHRASE])
+            .await?;
+
+        let database = testbed.control_plane.database_path();
+        std::fs::remove_dir_all(database.with_file_name("keys"))?;
+        if database.exists() {
+            std::fs::remove_file(&database)?;
+        }
+        testbed.control_plane.run_command(&["restore", "--replace", backup], &[PASSPHRASE]).await?;
+
+        testbed.control_plane.set_roles(Some(API_ROLE));
+        testbed.control_plane.start().await?;
+        recording
+            .responses
+            .retain(|path, _| RESTORED_PATHS.iter().any(|prefix| path.starts_with(prefix)));
+        compare_responses(&testbed, &recording)
+            .await
+            .with_context(|| format!("format {}", release.format))?;
+        // This only works if the restored keys decrypt the channel's signing secret.
+        retarget_to_test_servers(&testbed, &testbed.find_id("monitors", RECOVERED_MONITOR).await?)
+            .await?;
+        testbed.finish().await?;
+    }
+    Ok(())
 }
 
 async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
@@ -165,6 +224,9 @@ async fn check_recorded_data(
     if format >= 5 {
         let secrets = recording.format_5_secrets.as_ref().context("no secrets are recorded")?;
         installation::check_format_5(testbed, secrets).await?;
+    }
+    if format >= 6 {
+        installation::check_format_6(testbed).await?;
     }
     Ok(())
 }

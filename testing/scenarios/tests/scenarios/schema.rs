@@ -21,7 +21,8 @@ const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/open
 const PYTHON_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
 /// A recorded installation that provides incidents, agents and results, which can't be created
 /// through the API.
-const INSTALLATION_ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/sqlite.tar.gz");
+const INSTALLATION_ARCHIVE: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/released/format-1/sqlite.tar.gz");
 const DEFAULT_SEED: &str = "1";
 const DEFAULT_DURATION_SECS: &str = "60";
 /// Extra time for Schemathesis's other work, such as shrinking a failing example.

@@ -10,7 +10,6 @@ mod idempotency;
 mod lifecycle;
 mod lists;
 mod names;
-mod released;
 mod round_trips;
 mod strict_apply;
 mod table;

@@ -9,12 +9,14 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde_json::{Value, json};
+use std::net::{IpAddr, Ipv4Addr};
 
 // Monitor names and their unreachable targets. Only the grouped monitors share a network.
 const GROUPED_MONITORS: [(&str, &str); 2] =
     [("stock", "127.85.0.1:1"), ("shipping", "127.85.0.1:2")];
 const ACKNOWLEDGED_MONITOR: (&str, &str) = ("archive", "127.86.0.1:1");
-const ESCALATING_MONITOR: (&str, &str) = ("billing", "127.87.0.1:1");
+/// This monitor fails with a different error, so that it isn't grouped with the unreachable targets.
+const ESCALATING_MONITOR: (&str, Ipv4Addr) = ("billing", Ipv4Addr::new(127, 87, 0, 1));
 
 // These are email channels, because webhooks would need new URLs after the upgrade.
 const WAREHOUSE_CHANNEL: &str = "warehouse";
@@ -56,8 +58,9 @@ pub(super) async fn create(testbed: &Testbed) -> Result<()> {
         .client
         .post::<Value>(&format!("incidents/{acknowledged_id}/acknowledge"), &json!({}))
         .await?;
+    let (name, ip) = ESCALATING_MONITOR;
     let escalating_id =
-        create_failing_monitor(testbed, ESCALATING_MONITOR, HELP_DESK_CHANNEL).await?;
+        open_incident(testbed, name, wrong_greeting(ip.into())?, HELP_DESK_CHANNEL).await?;
     wait_for_deliveries(testbed, &escalating_id, FIRST_STEP_CHANNEL, &["opened"]).await?;
     wait_for_deliveries(testbed, &escalating_id, LAST_STEP_CHANNEL, &[]).await
 }
@@ -79,12 +82,17 @@ pub(super) async fn check(testbed: &Testbed) -> Result<()> {
 async fn set_failing_target(testbed: &Testbed, name: &str) -> Result<()> {
     let monitor_id = testbed.find_id("monitors", name).await?;
     let since = clock::timestamp();
-    let change = json!({
-        "target": targets::start_greeting_server(UPGRADED_TARGET_IP)?.to_string(),
-        "tcp": { "steps": [{ "expect": "a greeting that is never sent" }] },
-    });
+    let change = wrong_greeting(UPGRADED_TARGET_IP)?;
     testbed.client.patch::<Value>(&format!("monitors/{monitor_id}"), &change).await?;
     wait_for_outcome(testbed, &monitor_id, REGIONS[0], &since, "fail").await
+}
+
+/// Starts a server, and returns the monitor fields of a TCP check that fails against it.
+fn wrong_greeting(ip: IpAddr) -> Result<Value> {
+    Ok(json!({
+        "target": targets::start_greeting_server(ip)?.to_string(),
+        "tcp": { "steps": [{ "expect": "a greeting that is never sent" }] },
+    }))
 }
 
 /// Checks that the incident group is still open, and that one recovery notification is sent when
@@ -119,15 +127,26 @@ async fn check_escalation_completes(testbed: &Testbed) -> Result<()> {
     Ok(())
 }
 
-/// Creates a failing monitor and returns its incident's ID.
+/// Creates a monitor for an unreachable target, and returns its incident's ID.
 async fn create_failing_monitor(
     testbed: &Testbed,
     (name, target): (&str, &str),
     team: &str,
 ) -> Result<String> {
-    let spec = json!({
-        "kind": "tcp", "target": target, "regions": REGIONS, "notify": [team], "labels": { "team": team },
-    });
+    open_incident(testbed, name, json!({ "target": target }), team).await
+}
+
+/// Creates a TCP monitor with the failing check in `spec`, and returns its incident's ID.
+async fn open_incident(
+    testbed: &Testbed,
+    name: &str,
+    mut spec: Value,
+    team: &str,
+) -> Result<String> {
+    spec["kind"] = json!("tcp");
+    spec["regions"] = json!(REGIONS);
+    spec["notify"] = json!([team]);
+    spec["labels"] = json!({ "team": team });
     let monitor = testbed.create_monitor(name, "2s", spec).await?;
     let is_down = |incident: &Incident| incident.verdict == "down";
     Ok(testbed.wait_for_incident(&monitor, "it is down", TIMEOUT, is_down).await?.id.to_string())
