@@ -37,6 +37,7 @@ jobs:
           - fuzz
           - import-mutations
           - imports
+          - independence
           - install
           - kills
           - kubernetes

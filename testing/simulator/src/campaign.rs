@@ -167,18 +167,17 @@ pub enum Mode {
     Single,
     /// The scenario runs with and without its interruptions.
     Paired,
+    /// The scenario runs with and without its neighbours.
+    Independent,
 }
 
 impl Mode {
-    pub fn new(is_paired: bool) -> Self {
-        if is_paired { Self::Paired } else { Self::Single }
-    }
-
     /// Generates the scenario for `seed`.
     pub fn scenario(self, seed: u64) -> Result<Scenario, ScenarioError> {
         match self {
             Self::Single => scenario(seed),
             Self::Paired => crate::generate::interrupted_scenario(seed),
+            Self::Independent => crate::generate::scenario_with_neighbours(seed),
         }
     }
 
@@ -187,6 +186,7 @@ impl Mode {
         match self {
             Self::Single => simulate(scenario, seed),
             Self::Paired => crate::pairs::simulate_pair(scenario, seed),
+            Self::Independent => crate::independence::simulate_pair(scenario, seed),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::report::{self, Report};
 use crate::scenario::{self, Scenario, ScenarioError};
 use crate::world::{Options, World};
 use crate::{compare, notifications, partial};
-use clap::{Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
 use hyperverge_protocol::problem::FieldProblem;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -32,9 +32,8 @@ enum Command {
         /// Random seed. Defaults to `seed` in the file, or 1.
         #[arg(long)]
         seed: Option<u64>,
-        /// Compare the run with one without its interruptions.
-        #[arg(long)]
-        paired: bool,
+        #[command(flatten)]
+        pairing: Pairing,
         /// Print JSON instead of a table.
         #[arg(long)]
         json: bool,
@@ -56,9 +55,8 @@ enum Command {
         /// Write a minimised version of each failing scenario to this directory.
         #[arg(long)]
         keep: Option<PathBuf>,
-        /// Run each scenario with and without interruptions, and compare the outcomes.
-        #[arg(long)]
-        paired: bool,
+        #[command(flatten)]
+        pairing: Pairing,
         /// Print the scenario for the first seed without running it.
         #[arg(long)]
         show: bool,
@@ -93,6 +91,27 @@ enum Command {
         #[arg(long)]
         show: Option<u64>,
     },
+}
+
+/// Selects a second run to compare each run with.
+#[derive(Debug, Args)]
+#[group(multiple = false)]
+struct Pairing {
+    /// Compare each run with one without its interruptions.
+    #[arg(long)]
+    paired: bool,
+    /// Compare each run with one without the monitors whose names start with `neighbour`.
+    #[arg(long)]
+    independent: bool,
+}
+
+impl Pairing {
+    fn mode(&self) -> Mode {
+        if self.paired {
+            return Mode::Paired;
+        }
+        if self.independent { Mode::Independent } else { Mode::Single }
+    }
 }
 
 /// The result of a command that ran to completion.
@@ -136,9 +155,9 @@ impl Arguments {
     /// Runs the command, writing its output to `out`.
     pub fn run(self, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
         match self.command {
-            Command::Run { scenario, seed, json, paired } => {
+            Command::Run { scenario, seed, json, pairing } => {
                 let scenario = load(&scenario)?;
-                let report = Mode::new(paired).simulate(&scenario, seed.unwrap_or(scenario.seed));
+                let report = pairing.mode().simulate(&scenario, seed.unwrap_or(scenario.seed));
                 print_report(&report, json, out)
             }
             Command::Check { scenarios } => {
@@ -151,15 +170,15 @@ impl Arguments {
                 }
                 Ok(CommandOutcome::Passed)
             }
-            Command::Seeds { from, show: true, paired, .. } => {
-                let generated_scenario = Mode::new(paired).scenario(from).map_err(|source| {
+            Command::Seeds { from, show: true, pairing, .. } => {
+                let generated_scenario = pairing.mode().scenario(from).map_err(|source| {
                     CommandError::Scenario { path: format!("seed {from}"), source }
                 })?;
                 write!(out, "{}", generated_scenario.to_toml())?;
                 Ok(CommandOutcome::Passed)
             }
-            Command::Seeds { count, from, keep, paired, .. } => {
-                run_seeds(Mode::new(paired), count, from, keep.as_deref(), out)
+            Command::Seeds { count, from, keep, pairing, .. } => {
+                run_seeds(pairing.mode(), count, from, keep.as_deref(), out)
             }
             Command::Notifications { scenarios, into } => {
                 std::fs::create_dir_all(&into).map_err(|source| CommandError::File {

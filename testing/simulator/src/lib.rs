@@ -15,6 +15,7 @@
 //! | [`rule`], [`rules`] | An interface for alternative alerting rules, and models of other systems' rules |
 //! | [`compare`] | Compares HyperVerge with those rules on labelled faults |
 //! | [`pairs`] | Compares runs with and without interruptions |
+//! | [`independence`] | Compares runs with and without other teams' outages |
 //! | [`report`] | Output formatting |
 //! | [`generate`], [`campaign`] | Generates scenarios from seeds and runs them in bulk |
 //!
@@ -26,6 +27,7 @@ pub mod command;
 pub mod compare;
 pub mod control;
 pub mod generate;
+pub mod independence;
 pub mod limits;
 pub mod notifications;
 pub mod pairs;

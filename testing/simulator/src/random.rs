@@ -27,6 +27,8 @@ pub enum Stream {
     Operations = 6,
     /// Used to generate the scenarios of paired runs.
     Pairs = 7,
+    /// Used to generate the scenarios that test independence.
+    Neighbours = 8,
 }
 
 /// A seeded random number generator for one stream.

@@ -12,6 +12,7 @@
 
 mod changes;
 mod fallback;
+mod neighbours;
 mod on_call;
 mod operators;
 mod pick;
@@ -24,6 +25,7 @@ use hyperverge_protocol::duration::Span;
 use pick::{random_monitor, random_region};
 use serde_json::{Value, json};
 
+pub use neighbours::scenario_with_neighbours;
 pub use restarts::interrupted_scenario;
 pub use shrink::shrink;
 

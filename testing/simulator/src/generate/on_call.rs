@@ -11,7 +11,7 @@ use crate::random::Random;
 use serde_json::{Value, json};
 
 /// Generates a scenario file whose first fault starts at the given second.
-type Situation = fn(i64, &mut Random) -> Value;
+pub(super) type Situation = fn(i64, &mut Random) -> Value;
 
 const SITUATIONS: [Situation; 13] = [
     deployment,
@@ -29,6 +29,8 @@ const SITUATIONS: [Situation; 13] = [
     fallback::absent_agent,
 ];
 pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
+pub(super) const CHANNELS: [&str; 5] =
+    ["default", "shop", "shop-manager", "billing", "billing-manager"];
 
 /// Generates the situation with the given number. Consecutive numbers cycle through all situations.
 pub(super) fn situation(number: u64, random: &mut Random) -> Value {
@@ -38,7 +40,7 @@ pub(super) fn situation(number: u64, random: &mut Random) -> Value {
     if file["regions"].is_null() {
         file["regions"] = json!(REGIONS[..random.between(1, 3).unsigned_abs() as usize]);
     }
-    file["channels"] = json!(["default", "shop", "shop-manager", "billing", "billing-manager"]);
+    file["channels"] = json!(CHANNELS);
     // Every third round of situations has a rotation.
     if (number / SITUATIONS.len() as u64) % 3 == 1 && file["routes"].is_null() {
         file["routes"] = json!([rotation_route(start, random)]);
@@ -76,7 +78,7 @@ fn monitors_on_host(name: &str, count: i64) -> Value {
 }
 
 /// Returns `count` monitors that share neither a domain nor a network.
-fn unrelated_monitors(name: &str, count: i64) -> Value {
+pub(super) fn unrelated_monitors(name: &str, count: i64) -> Value {
     let target = format!("https://www.{name}-#.example/");
     json!({ "name": name, "target": target, "address": "10.#.0.1", "copies": count, "hosts": count })
 }
@@ -90,7 +92,7 @@ pub(super) fn random_kind(random: &mut Random) -> &'static str {
 }
 
 /// Returns a route that notifies `team`, and its manager if nobody acknowledges the alert in time.
-fn team_route(team: &str, escalate_after: i64) -> Value {
+pub(super) fn team_route(team: &str, escalate_after: i64) -> Value {
     json!({
         "name": team,
         "match": { "labels": { "team": team } },
@@ -101,7 +103,7 @@ fn team_route(team: &str, escalate_after: i64) -> Value {
 
 /// A service is down during a maintenance window or silence. It usually recovers shortly before the
 /// end, but sometimes stays down.
-fn deployment(start: i64, random: &mut Random) -> Value {
+pub(super) fn deployment(start: i64, random: &mut Random) -> Value {
     let duration = random.between(70, 200);
     let margin = random.between(2, 40);
     let overrun = if random.chance(0.25) { random.between(20, 300) } else { 0 };
@@ -119,7 +121,7 @@ fn deployment(start: i64, random: &mut Random) -> Value {
 }
 
 /// A host with many monitors stops responding.
-fn dead_host(start: i64, random: &mut Random) -> Value {
+pub(super) fn dead_host(start: i64, random: &mut Random) -> Value {
     json!({
         "settle": "5m",
         "monitors": [monitors_on_host("page", random.between(10, 40)), monitor("docs")],
@@ -128,7 +130,7 @@ fn dead_host(start: i64, random: &mut Random) -> Value {
 }
 
 /// Many unrelated hosts fail with the same error, because of a cause that has no monitor.
-fn many_hosts(start: i64, random: &mut Random) -> Value {
+pub(super) fn many_hosts(start: i64, random: &mut Random) -> Value {
     json!({
         "settle": "5m",
         "monitors": [unrelated_monitors("site", random.between(10, 20)), monitor("docs")],
@@ -137,7 +139,7 @@ fn many_hosts(start: i64, random: &mut Random) -> Value {
 }
 
 /// A service keeps crashing, each time for less than its `notify_after`.
-fn crash_loop(start: i64, random: &mut Random) -> Value {
+pub(super) fn crash_loop(start: i64, random: &mut Random) -> Value {
     let notify_after = random.between(180, 240);
     let down = notify_after - random.between(20, 50);
     let up = random.between(35, down / 3);
@@ -154,7 +156,7 @@ fn crash_loop(start: i64, random: &mut Random) -> Value {
 }
 
 /// A service has a few short outages, which may be acknowledged, and then stays down.
-fn flap_then_outage(start: i64, random: &mut Random) -> Value {
+pub(super) fn flap_then_outage(start: i64, random: &mut Random) -> Value {
     let mut faults = Vec::new();
     let mut acknowledgements = Vec::new();
     let mut at = start;
@@ -180,7 +182,7 @@ fn flap_then_outage(start: i64, random: &mut Random) -> Value {
 
 /// A database fails together with the services that depend on it. The database is sometimes less
 /// severe than its dependants, and belongs to another team.
-fn dependency_outage(start: i64, random: &mut Random) -> Value {
+pub(super) fn dependency_outage(start: i64, random: &mut Random) -> Value {
     let mut database = monitor("database");
     database["notify"] = json!(["billing"]);
     if random.chance(0.25) {
@@ -201,7 +203,7 @@ fn dependency_outage(start: i64, random: &mut Random) -> Value {
 }
 
 /// Two teams have monitors on a host that fails, and one team acknowledges its alert.
-fn two_teams(start: i64, random: &mut Random) -> Value {
+pub(super) fn two_teams(start: i64, random: &mut Random) -> Value {
     let monitors = ["shop", "billing"].map(|team| {
         let mut monitors = monitors_on_host(&format!("{team}-page"), random.between(1, 8));
         monitors["labels"] = json!({ "team": team });
@@ -230,7 +232,7 @@ fn two_teams(start: i64, random: &mut Random) -> Value {
 }
 
 /// One team silences its alert for a dead host, before another team's monitor notices the outage.
-fn silenced_group(start: i64, random: &mut Random) -> Value {
+pub(super) fn silenced_group(start: i64, random: &mut Random) -> Value {
     let mut pages = monitors_on_host("shop-page", random.between(4, 8));
     pages["labels"] = json!({ "team": "shop" });
     let mut slow_monitor = monitors_on_host("billing-report", 1);

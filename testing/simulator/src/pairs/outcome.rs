@@ -52,6 +52,7 @@ impl MonitorOutcome {
             let messages = world
                 .messages
                 .iter()
+                .map(|(_, message)| message)
                 .filter(|message| (message.incident, message.channel) == (*id, *channel));
             let opening_count = messages
                 .clone()

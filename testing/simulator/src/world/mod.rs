@@ -179,8 +179,8 @@ pub struct World {
     pub agents: Vec<Agent>,
     pub event_log: Vec<LogEntry>,
     pub rule_log: Vec<RuleLogEntry>,
-    /// The messages that the channels received, in order.
-    pub messages: Vec<ChannelMessage>,
+    /// The messages that the channels received, in order, each with its time.
+    pub messages: Vec<(i64, ChannelMessage)>,
     pub counts: RunStats,
     pub reference: ReferenceModel,
     pub(crate) queue: EventQueue<Event>,
@@ -341,7 +341,7 @@ impl World {
                 ControlEvent::ResultStored(result) => self.feed_rules(&result),
                 ControlEvent::BatchCommitted { .. } => self.counts.batches += 1,
                 ControlEvent::Overloaded(decision) => self.counts.overload.record(decision),
-                ControlEvent::MessageSent(message) => self.messages.push(message),
+                ControlEvent::MessageSent(message) => self.messages.push((self.now, message)),
                 event => self.event_log.push(LogEntry { at: self.now, event }),
             }
         }
