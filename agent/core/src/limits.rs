@@ -5,14 +5,13 @@
 pub const LATE_THRESHOLD_MS: i64 = 1_000;
 /// Rate limit for starting overdue checks, which avoids a burst when the host resumes from suspend.
 pub const LATE_STARTS_PER_SECOND: i64 = 50;
-/// Time within which all overdue checks of infrequent monitors (see [`LONG_INTERVAL_MS`]) must
-/// start.
-///
-/// The rate limit is raised if necessary, so that a daily check is not skipped. This is shorter
-/// than [`MAX_SLOT_WAIT_MS`], so that the checks don't expire first.
-pub const CATCH_UP_WINDOW_MS: i64 = 15_000;
+/// The time over which one host's overdue checks of infrequent monitors (see [`LONG_INTERVAL_MS`])
+/// are spread, unless that would exceed the host's rate. A monitor without data alerts later still.
+pub const CATCH_UP_WINDOW_MS: i64 = 180_000;
+/// The longest gap between those checks, so that a host with few monitors catches up sooner.
+pub const MAX_CATCH_UP_SPACING_MS: i64 = 3_000;
 /// A monitor counts as infrequent if its next scheduled check is more than this far in the future.
-/// See [`CATCH_UP_WINDOW_MS`].
+/// Its overdue check waits for its turn instead of expiring, so that a daily check isn't skipped.
 pub const LONG_INTERVAL_MS: i64 = 60_000;
 /// Maximum time that a due check can wait to start before it is reported as missed.
 ///

@@ -18,7 +18,9 @@ pub(super) struct WaitingSlot {
     pub(super) is_overdue: bool,
     /// Why the check is overdue. Reported as the reason if the check ends up being missed.
     pub(super) overdue_reason: Option<MissedReason>,
-    /// The check is reported as missed if it hasn't started by this time.
+    /// Whether the check is overdue, and the monitor's next check is too far away to skip this one.
+    pub(super) must_catch_up: bool,
+    /// The check is reported as missed if it hasn't started by this time, unless it must catch up.
     pub(super) deadline_ms: i64,
 }
 

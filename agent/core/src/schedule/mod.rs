@@ -9,7 +9,8 @@
 //!   `admission.rs` is reached. A newer slot inherits its predecessor's queue position, so no
 //!   monitor starves under overload.
 //! - Slots that are late because of a suspend, clock step or agent downtime go into a separate,
-//!   paced queue. See `overdue.rs`.
+//!   paced queue. If the next slot is far away, they wait for their turn instead of being missed.
+//!   See `overdue.rs`.
 //! - When the assignment set changes, unchanged assignments keep their timing. A removed or revised
 //!   assignment runs until its successor's first slot.
 //! - Confirmation checks take priority over slots. See `confirmation.rs`.
@@ -91,7 +92,7 @@ pub struct Schedule<C> {
     /// many checks as one tick allows.
     is_confirmation_throttled: bool,
     /// `(due time, ticket)` of each due check that has neither finished nor been reported as
-    /// missed.
+    /// missed. Omits overdue checks that have waited past their deadline.
     outstanding_checks: BTreeSet<(i64, Ticket)>,
     effects: VecDeque<Effect<C>>,
     resume_state: ResumeState,
@@ -305,7 +306,8 @@ impl<C: Clone> Schedule<C> {
     }
 
     /// Returns the latest time, up to `now_ms`, through which every due check has finished or been
-    /// reported as missed. Returns `None` until the first assignments are applied.
+    /// reported as missed, apart from overdue checks that are still catching up. Returns `None`
+    /// until the first assignments are applied.
     pub fn complete_through(&self, now_ms: i64) -> Option<i64> {
         let processed_through = self.processed_through_ms?.min(now_ms);
         let upper_bound_ms =

@@ -1,12 +1,12 @@
 //! Paces the checks that are overdue after a restart, a suspend or a clock step.
 //!
-//! Each host gets the pacer's rate, or its scheduled rate if that is higher. A second limit for all
-//! hosts together protects the agent. Monitors whose next scheduled check is furthest away go first,
-//! and both rates are raised for them if necessary, so that a daily check isn't skipped.
+//! Each host gets at most the pacer's rate, or its scheduled rate if that is higher. A second limit
+//! for all hosts together protects the agent. Checks that will soon be replaced by a scheduled check
+//! go first, because they expire. The others are spread over [`CATCH_UP_WINDOW_MS`].
 
-use super::{AssignedMonitor, Entry, Queue};
+use super::{Entry, Queue, WaitingSlot};
 use crate::limits::{
-    CATCH_UP_WINDOW_MS, LATE_STARTS_PER_SECOND, LONG_INTERVAL_MS, MAX_SLOT_WAIT_MS,
+    CATCH_UP_WINDOW_MS, LATE_STARTS_PER_SECOND, MAX_CATCH_UP_SPACING_MS, MAX_SLOT_WAIT_MS,
 };
 use hyperverge_protocol::pacing::{Pacer, spacing_to_fit};
 use std::cmp::Reverse;
@@ -20,32 +20,31 @@ const DAY_MS: i64 = 86_400_000;
 
 #[derive(Debug, Default)]
 pub(super) struct OverdueQueue {
-    /// The time of each monitor's next scheduled check, and its entry index.
-    monitors: BTreeSet<(Reverse<i64>, usize)>,
+    checks: BTreeSet<QueuedCheck>,
     pacer: Pacer,
     next_start_ms: i64,
     /// The load when the queue last grew, or `None` if it has yet to be measured.
-    load: Option<Load>,
+    load: Option<BTreeMap<Arc<str>, HostLoad>>,
 }
 
-#[derive(Debug, Default)]
-struct Load {
-    hosts: BTreeMap<Arc<str>, HostLoad>,
-    /// The number of queued checks that must not be skipped.
-    infrequent_count: usize,
-    /// The time that is left for starting them.
-    catch_up_ms: i64,
+/// An overdue check. The order of the fields is the order of the queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct QueuedCheck {
+    must_catch_up: bool,
+    next_check_ms: Reverse<i64>,
+    entry_index: usize,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
 struct HostLoad {
     checks_per_day: usize,
-    infrequent_count: usize,
+    /// The number of queued checks that must catch up.
+    catch_up_count: i64,
 }
 
 impl OverdueQueue {
     pub(super) fn is_empty(&self) -> bool {
-        self.monitors.is_empty()
+        self.checks.is_empty()
     }
 
     /// Returns when to call [`Self::pop`] again.
@@ -53,14 +52,15 @@ impl OverdueQueue {
         self.next_start_ms
     }
 
-    pub(super) fn push(&mut self, entry_index: usize, next_check_ms: i64) {
-        self.monitors.insert((Reverse(next_check_ms), entry_index));
+    pub(super) fn push(&mut self, entry_index: usize, next_check_ms: i64, must_catch_up: bool) {
+        let next_check_ms = Reverse(next_check_ms);
+        self.checks.insert(QueuedCheck { must_catch_up, next_check_ms, entry_index });
         self.load = None;
     }
 
     /// Empties the queue, without giving hosts their turns back.
     pub(super) fn clear(&mut self) {
-        self.monitors.clear();
+        self.checks.clear();
     }
 
     /// Keeps a suspend or clock step from causing either a burst of starts or a long wait.
@@ -71,66 +71,43 @@ impl OverdueQueue {
 
     /// Removes and returns the next entry whose turn has come, or that no longer needs a turn.
     pub(super) fn pop<C>(&mut self, entries: &[Entry<C>], now_ms: i64) -> Option<usize> {
-        if self.monitors.is_empty() || self.next_start_ms > now_ms {
+        if self.checks.is_empty() || self.next_start_ms > now_ms {
             return None;
         }
 
         self.pacer.advance_to(now_ms);
         let needs_turn = |index: usize| entries[index].startable_slot(Queue::Overdue).is_some();
-        let can_leave = |(_, index): &(Reverse<i64>, usize)| {
-            !needs_turn(*index)
-                || self.pacer.next_turn_ms(&entries[*index].assignment.paced_host) <= now_ms
+        let can_leave = |QueuedCheck { entry_index, .. }: &QueuedCheck| {
+            !needs_turn(*entry_index)
+                || self.pacer.next_turn_ms(&entries[*entry_index].assignment.paced_host) <= now_ms
         };
-        let Some((next_check, entry_index)) = self.monitors.iter().copied().find(can_leave) else {
+        let Some(check) = self.checks.iter().copied().find(can_leave) else {
             self.next_start_ms = now_ms + DEFAULT_SPACING_MS;
             return None;
         };
 
-        if needs_turn(entry_index) {
-            let load = self.load.take().unwrap_or_else(|| self.measure_load(entries, now_ms));
-            let monitor = &entries[entry_index].assignment;
-            self.take_turn(monitor, &load, is_infrequent(next_check, now_ms), now_ms);
+        let entry = &entries[check.entry_index];
+        if let Some(waiting) = entry.startable_slot(Queue::Overdue) {
+            let mut load = self.load.take().unwrap_or_else(|| self.measure_load(entries));
+            let host = &entry.assignment.paced_host;
+            let host_load = load.entry(Arc::clone(host)).or_default();
+            let spacing_ms = host_load.take_turn(waiting, entry.assignment.cost, now_ms);
+            self.pacer.reserve(host, now_ms, spacing_ms);
+            self.next_start_ms += DEFAULT_SPACING_MS;
             self.load = Some(load);
         }
-        self.monitors.remove(&(next_check, entry_index));
-        Some(entry_index)
+        self.checks.remove(&check);
+        Some(check.entry_index)
     }
 
-    fn take_turn<C>(
-        &mut self,
-        monitor: &AssignedMonitor<C>,
-        load: &Load,
-        is_infrequent: bool,
-        now_ms: i64,
-    ) {
-        let host = &monitor.paced_host;
-        let host_load = load.hosts.get(host).copied().unwrap_or_default();
-        let mut host_spacing_ms = spacing_to_fit(host_load.checks_per_day, DAY_MS) * monitor.cost;
-        let mut spacing_ms = DEFAULT_SPACING_MS;
-        if is_infrequent {
-            let catch_up_spacing = |count: usize| (load.catch_up_ms / count.max(1) as i64).max(1);
-            host_spacing_ms = host_spacing_ms.min(catch_up_spacing(host_load.infrequent_count));
-            spacing_ms = spacing_ms.min(catch_up_spacing(load.infrequent_count));
-        }
-        self.pacer.reserve(host, now_ms, host_spacing_ms);
-        self.next_start_ms += spacing_ms;
-    }
-
-    fn measure_load<C>(&self, entries: &[Entry<C>], now_ms: i64) -> Load {
-        let mut load = Load { catch_up_ms: CATCH_UP_WINDOW_MS, ..Load::default() };
-        for (next_check, index) in &self.monitors {
-            let entry = &entries[*index];
-            let host_load = load.hosts.entry(Arc::clone(&entry.assignment.paced_host)).or_default();
-            if let Some(waiting) = entry.waiting_slot.filter(|_| is_infrequent(*next_check, now_ms))
-            {
-                let waited_ms = now_ms - (waiting.deadline_ms - MAX_SLOT_WAIT_MS);
-                load.catch_up_ms = load.catch_up_ms.min(CATCH_UP_WINDOW_MS - waited_ms);
-                load.infrequent_count += 1;
-                host_load.infrequent_count += 1;
-            }
+    fn measure_load<C>(&self, entries: &[Entry<C>]) -> BTreeMap<Arc<str>, HostLoad> {
+        let mut load: BTreeMap<Arc<str>, HostLoad> = BTreeMap::new();
+        for check in &self.checks {
+            let host = Arc::clone(&entries[check.entry_index].assignment.paced_host);
+            load.entry(host).or_default().catch_up_count += i64::from(check.must_catch_up);
         }
         for Entry { assignment, .. } in entries {
-            if let Some(host_load) = load.hosts.get_mut(&assignment.paced_host) {
+            if let Some(host_load) = load.get_mut(&assignment.paced_host) {
                 host_load.checks_per_day += (DAY_MS / assignment.interval_ms.max(1)) as usize;
             }
         }
@@ -138,8 +115,17 @@ impl OverdueQueue {
     }
 }
 
-/// Returns `true` if the monitor's next scheduled check is so far away that its overdue check
-/// shouldn't be skipped.
-fn is_infrequent(Reverse(next_check_ms): Reverse<i64>, now_ms: i64) -> bool {
-    next_check_ms.saturating_sub(now_ms) > LONG_INTERVAL_MS
+impl HostLoad {
+    /// Counts a check as started, and returns the time until the host's next turn.
+    fn take_turn(&mut self, waiting: WaitingSlot, cost: i64, now_ms: i64) -> i64 {
+        let min_spacing_ms = spacing_to_fit(self.checks_per_day, DAY_MS) * cost;
+        if !waiting.must_catch_up {
+            return min_spacing_ms;
+        }
+
+        let waited_ms = now_ms - (waiting.deadline_ms - MAX_SLOT_WAIT_MS);
+        let even_spacing_ms = (CATCH_UP_WINDOW_MS - waited_ms) / self.catch_up_count.max(1);
+        self.catch_up_count -= 1;
+        even_spacing_ms.min(MAX_CATCH_UP_SPACING_MS).max(min_spacing_ms)
+    }
 }

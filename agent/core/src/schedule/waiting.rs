@@ -1,7 +1,7 @@
 //! Queues scheduled checks as they become due, and expires those that wait too long.
 
 use super::{Entry, MissedReason, Queue, Schedule, WaitingSlot};
-use crate::limits::{LATE_THRESHOLD_MS, MAX_SLOT_WAIT_MS};
+use crate::limits::{LATE_THRESHOLD_MS, LONG_INTERVAL_MS, MAX_SLOT_WAIT_MS};
 use crate::missed::MissedRange;
 use crate::schedule::Effect;
 use std::cmp::Reverse;
@@ -44,6 +44,7 @@ impl<C: Clone> Schedule<C> {
         }
 
         let due_ms = entry.assignment.due_ms(latest_due_slot);
+        let next_due_ms = entry.assignment.due_ms(entry.next_slot);
         let ticket = self.allocate_ticket();
         let is_overdue = now_ms.saturating_sub(due_ms) > LATE_THRESHOLD_MS;
         let overdue_reason = is_overdue.then_some(reason);
@@ -54,6 +55,7 @@ impl<C: Clone> Schedule<C> {
             ticket,
             is_overdue,
             overdue_reason,
+            must_catch_up: is_overdue && next_due_ms.saturating_sub(now_ms) > LONG_INTERVAL_MS,
             deadline_ms,
         };
         self.entries[entry_index].waiting_slot = Some(waiting_slot);
@@ -129,13 +131,17 @@ impl<C: Clone> Schedule<C> {
     /// position for its next check.
     pub(super) fn expire_waiting_slots(&mut self, now_ms: i64) {
         while let Some(&(deadline_ms, entry_index, ticket)) = self.wait_deadlines.front() {
-            let is_waiting =
-                self.entries[entry_index].waiting_slot.is_some_and(|slot| slot.ticket == ticket);
-            if is_waiting && deadline_ms > now_ms {
+            let entry = &self.entries[entry_index];
+            let waiting = entry.waiting_slot.filter(|slot| slot.ticket == ticket);
+            if waiting.is_some() && deadline_ms > now_ms {
                 break;
             }
             self.wait_deadlines.pop_front();
-            if is_waiting {
+            let Some(waiting) = waiting else { continue };
+            if waiting.must_catch_up && entry.last_slot.is_none() {
+                // The check keeps waiting, but no longer holds back the other monitors' results.
+                self.outstanding_checks.remove(&(waiting.due_ms, ticket));
+            } else {
                 self.drop_waiting_slot(entry_index, MissedReason::Overload);
             }
         }
@@ -166,7 +172,7 @@ impl<C: Clone> Schedule<C> {
         if waiting.is_overdue {
             if entry.join_queue(Queue::Overdue) {
                 let next_ms = entry.assignment.due_ms(entry.next_slot);
-                self.overdue_queue.push(entry_index, next_ms);
+                self.overdue_queue.push(entry_index, next_ms, waiting.must_catch_up);
             }
         } else if entry.join_queue(Queue::Ready) {
             entry.queue_position =

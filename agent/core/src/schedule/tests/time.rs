@@ -1,7 +1,7 @@
 //! Tests for clock steps, checks that expire while waiting, and reassignment of monitors.
 
 use super::*;
-use crate::limits::{CATCH_UP_WINDOW_MS, MAX_SLOT_WAIT_MS};
+use crate::limits::MAX_SLOT_WAIT_MS;
 
 const SECOND: i64 = 1_000;
 const HOUR: i64 = 3_600 * SECOND;
@@ -162,47 +162,73 @@ fn monitor_keeps_queue_position_when_its_waiting_check_expires() {
     assert_eq!(fourth_checks[0].monitor.as_u128(), waiting_monitor);
 }
 
-#[test]
-fn daily_checks_catch_up_promptly_after_suspend() {
-    const COUNT: u128 = 10_000;
+/// Resumes an agent whose daily checks are all overdue, and returns when each check starts, in
+/// milliseconds after resuming. `on_tick` gets the schedule and the same relative time.
+fn catch_up(
+    monitor_count: u128,
+    host_count: u128,
+    mut on_tick: impl FnMut(&mut Schedule<()>, i64),
+) -> Vec<i64> {
     let limits = ConcurrencyLimits { in_flight: 2_000, per_target: 2_000 };
     let mut schedule = Schedule::new(limits, ResumeState::default());
-    let interval = |monitor: u128| if monitor.is_multiple_of(5) { 24 * HOUR } else { 30 * SECOND };
     let assignment = |monitor: u128| AssignedMonitor {
-        anchor_ms: monitor as i64 * 7 % interval(monitor),
-        ..test_assignment(monitor, 1, interval(monitor))
+        anchor_ms: HOUR + monitor as i64,
+        paced_host: format!("host-{}", monitor % host_count).into(),
+        ..test_assignment(monitor, 1, 24 * HOUR)
     };
-    schedule.set_assignments((0..COUNT).map(assignment).collect(), 0, i64::MAX, time_at(0));
-    run_for(&mut schedule, 0, 300);
-    drain_effects(&mut schedule);
+    schedule.set_assignments((0..monitor_count).map(assignment).collect(), 0, i64::MAX, time_at(0));
 
-    let resumed_at = 30 * HOUR + 10;
-    let mut checked_daily_monitors = BTreeSet::new();
-    let mut started_count = 0;
-    for now in (resumed_at..resumed_at + MAX_SLOT_WAIT_MS + 10).step_by(10) {
-        schedule.handle_timeout(time_at(now));
-        let (due_checks, missed) = drain_effects(&mut schedule);
-        started_count += due_checks.len();
-        for due in due_checks {
-            checked_daily_monitors
-                .extend((interval(due.monitor.as_u128()) > HOUR).then_some(due.monitor));
-            schedule.handle_finished(due.ticket, Outcome::Ok, time_at(now + 1));
+    let mut starts = Vec::new();
+    for elapsed in (0..600 * SECOND).step_by(20) {
+        let now = time_at(RESUMED_AT + elapsed);
+        schedule.handle_timeout(now);
+        for due in drain_effects(&mut schedule).0 {
+            starts.push(elapsed);
+            schedule.handle_finished(due.ticket, Outcome::Ok, now);
         }
-        let missed_after_resume = missed
-            .iter()
-            .filter(|range| range.last_slot * interval(range.monitor.as_u128()) > resumed_at);
-        assert!(missed_after_resume.into_iter().all(|range| range.reason == MissedReason::Suspend));
-        let expected_starts = (now - resumed_at) * COUNT as i64 / CATCH_UP_WINDOW_MS;
-        assert!(
-            started_count as i64 <= expected_starts + 1_000,
-            "no storm: {started_count} by {}",
-            now - resumed_at
-        );
+        on_tick(&mut schedule, elapsed);
     }
+    starts
+}
 
-    assert_eq!(checked_daily_monitors.len() as u128, COUNT / 5, "each of them");
-    let now = resumed_at + MAX_SLOT_WAIT_MS + 10;
-    assert!(schedule.complete_through(now) >= Some(now - SECOND));
+const RESUMED_AT: i64 = 2 * HOUR;
+
+#[test]
+fn infrequent_checks_catch_up_over_minutes_within_their_hosts_rate() {
+    for (monitors, hosts, last_start_seconds, max_per_ten_seconds) in [
+        (2, 1, 1..=3, 2),
+        (60, 1, 170..=180, 4),
+        (300, 1, 170..=180, 20),
+        (800, 1, 395..=400, 25),
+        (3_000, 3_000, 59..=60, 502),
+    ] {
+        let starts = catch_up(monitors, hosts, |_, _| {});
+        assert_eq!(starts.len() as u128, monitors, "no check is skipped");
+        let last_start = starts[starts.len() - 1] / SECOND;
+        assert!(last_start_seconds.contains(&last_start), "{monitors} took {last_start} s");
+        let windows = starts.chunk_by(|a, b| a / (10 * SECOND) == b / (10 * SECOND));
+        let peak = windows.map(<[i64]>::len).max();
+        assert!(peak <= Some(max_per_ten_seconds), "{monitors} peaked at {peak:?}");
+    }
+}
+
+#[test]
+fn catching_up_does_not_hold_back_other_results() {
+    catch_up(60, 1, |schedule, elapsed| {
+        let now = RESUMED_AT + elapsed;
+        assert_eq!(schedule.complete_through(now) == Some(now), elapsed >= MAX_SLOT_WAIT_MS);
+    });
+}
+
+#[test]
+fn paused_monitors_do_not_catch_up() {
+    let starts = catch_up(60, 1, |schedule, elapsed| {
+        if elapsed == 30 * SECOND {
+            let now = RESUMED_AT + elapsed;
+            schedule.set_assignments(Vec::new(), now, i64::MAX, time_at(now));
+        }
+    });
+    assert!(starts.iter().all(|start| *start <= 30 * SECOND), "{starts:?}");
 }
 
 #[test]
