@@ -15,6 +15,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+/// How long agents get to reconnect once results can arrive again.
+pub const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
+
 /// A gateway that hasn't checked in for longer than this is considered to be down.
 pub const GATEWAY_TIMEOUT: TimeDelta = TimeDelta::from_secs(15);
 
@@ -64,6 +67,13 @@ pub fn downtime_periods(runs: &[GatewayRun], now: Timestamp) -> Vec<Range<Timest
     }
     downtimes.extend((now - covered_until > GATEWAY_TIMEOUT).then_some(covered_until..now));
     downtimes
+}
+
+/// Returns when `downtime` ended, if that was after `since` and it lasted long enough for agents to
+/// notice.
+pub fn resumed_at(downtime: Range<Timestamp>, since: Timestamp) -> Option<Timestamp> {
+    (downtime.end > since && downtime.end - downtime.start > GATEWAY_TIMEOUT)
+        .then_some(downtime.end)
 }
 
 /// An organisation's agents and the open incidents about them.

@@ -219,28 +219,28 @@ pub async fn insert(
 ) -> Result<GroupId, StoreError> {
     const SQL: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
-            newest_started_at, interval_ms)
-        VALUES ($1, $2, $3, $4, $5, $6, 'open', $7, $8, $9, FALSE, $10, $11)
+            newest_started_at, interval_ms, started_at)
+        VALUES ($1, $2, $3, $4, $5, $6, 'open', $7, $8, $9, FALSE, $10, $11, $12)
         ON CONFLICT (organisation_id, lead_incident_id, quiet) DO UPDATE SET
             cause_kind = excluded.cause_kind, cause_value = excluded.cause_value,
             summary = excluded.summary, state = excluded.state, opened_at = excluded.opened_at,
-            resolved_at = NULL, paged = excluded.paged,
+            resolved_at = NULL, paged = excluded.paged, started_at = excluded.started_at,
             newest_started_at = excluded.newest_started_at, interval_ms = excluded.interval_ms
         RETURNING id";
 
-    let cause = group.cause.to_stored();
     let values = params![
         organisation_id,
         group.id,
-        cause.kind.as_str(),
-        &cause.value,
+        group.cause.kind.as_str(),
+        &group.cause.value,
         &group.summary,
         group.lead_incident_id,
         group.opened_at,
         group.paged,
         group.quiet,
         group.newest_started_at,
-        group.interval_ms
+        group.interval_ms,
+        group.started_at
     ];
     let row = tx.fetch_optional(SQL, values).await?;
     row.map_or(Ok(group.id), |row| row.get("id"))
@@ -367,7 +367,7 @@ fn note_to_json(note: &TimelineNote) -> serde_json::Value {
 fn group_from_row(row: &Row) -> Result<StoredGroup, StoreError> {
     Ok(from_row!(row => StoredGroup {
         get: id, summary, lead_incident_id, opened_at, resolved_at, paged, quiet, newest_started_at,
-            interval_ms;
-        .. cause: Cause::from_stored(row.parse("cause_kind")?, row.get("cause_value")?),
+            interval_ms, started_at;
+        .. cause: Cause::new(row.parse("cause_kind")?, row.get::<String>("cause_value")?),
     }))
 }

@@ -93,9 +93,7 @@ pub async fn last_resumed_at(
     if last_downtime.as_ref().is_some_and(|downtime| downtime.end == now) {
         last_downtime = downtime_periods(tx, Role::Api, since, now).await?.pop();
     }
-    Ok(last_downtime
-        .filter(|downtime| downtime.end > since && downtime.end - downtime.start > GATEWAY_TIMEOUT)
-        .map(|downtime| downtime.end))
+    Ok(last_downtime.and_then(|downtime| liveness::resumed_at(downtime, since)))
 }
 
 /// Returns the uptime periods that ended after `since`, plus the period immediately before them.

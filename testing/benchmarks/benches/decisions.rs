@@ -185,6 +185,7 @@ fn paging_candidate(
         notify_at: None,
         suppression_phase: Default::default(),
         latest_results: None,
+        awaits_region: false,
         ended_at: None,
         group: None,
         pending: vec![paging::PendingNotification {

@@ -11,9 +11,15 @@ use crate::world::topology::MonitorIndex;
 use crate::world::{Options, World};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_protocol::duration::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const NEIGHBOUR: &str = "neighbour";
+
+/// Any extra traffic moves results by up to a second, which can decide whether a recheck runs just
+/// before or after a fault ends. A difference only counts if none of these link delays causes it
+/// without the neighbours.
+const OTHER_LINK_DELAYS_MS: [u64; 8] = [1, 40, 80, 150, 250, 350, 500, 700];
 
 /// What a message does for one of its monitors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,19 +44,32 @@ type Deliveries<'a> = BTreeMap<(&'a str, &'a str, Purpose), Vec<Delivery>>;
 /// Returns the report of the run with neighbours. Its violations include the differences from the
 /// run without them.
 pub fn simulate_pair(scenario: &Scenario, seed: u64) -> Report {
-    let [alone, beside] = [&without_neighbours(scenario), scenario].map(|scenario| {
-        let mut world = World::new(scenario, Options { seed, alerting_enabled: true });
-        world.run();
-        world
-    });
+    let beside = run(scenario, seed);
+    let mut baseline = without_neighbours(scenario);
+    let alone = run(&baseline, seed);
 
-    let mut violations = compare(&alone, &beside);
-    violations.extend(find_shared_alerts(&beside));
+    let mut differences = compare(&alone, &beside);
+    for delay_ms in OTHER_LINK_DELAYS_MS {
+        if differences.is_empty() {
+            break;
+        }
+        baseline.regions.iter_mut().for_each(|region| region.delay = Span::from_millis(delay_ms));
+        let remaining = compare(&run(&baseline, seed), &beside);
+        differences.retain(|key, _| remaining.contains_key(key));
+    }
 
     let mut report = build_report(&beside);
+    let mut violations = Vec::from_iter(differences.into_values());
+    violations.extend(find_shared_alerts(&beside));
     violations.append(&mut report.violations);
     violations.extend(alone.reference.violations.iter().map(|text| format!("alone, {text}")));
     Report { ok: report.ok && violations.is_empty(), violations, ..report }
+}
+
+fn run(scenario: &Scenario, seed: u64) -> World {
+    let mut world = World::new(scenario, Options { seed, alerting_enabled: true });
+    world.run();
+    world
 }
 
 fn is_neighbour(name: &str) -> bool {
@@ -67,35 +86,37 @@ fn without_neighbours(scenario: &Scenario) -> Scenario {
     alone
 }
 
-fn compare(alone: &World, beside: &World) -> Vec<String> {
+/// Returns a description of each difference, keyed by the message that it concerns.
+fn compare(alone: &World, beside: &World) -> BTreeMap<String, String> {
     let expected = list_deliveries(alone);
     let actual = list_deliveries(beside);
     let keys: BTreeSet<_> = expected.keys().chain(actual.keys()).collect();
 
-    let mut violations = Vec::new();
+    let mut differences = BTreeMap::new();
     for key @ (monitor, channel, purpose) in keys {
         let expected = expected.get(key).map_or(&[][..], Vec::as_slice);
         let actual = actual.get(key).map_or(&[][..], Vec::as_slice);
         let subject = format!("{purpose:?} for {monitor} to {channel}");
         if expected.len() != actual.len() {
-            violations.push(format!(
-                "{subject}: {} alone, but {} beside the neighbours",
-                expected.len(),
-                actual.len()
-            ));
+            let (expected, actual) = (expected.len(), actual.len());
+            let text = format!("{subject}: {expected} alone, but {actual} beside the neighbours");
+            differences.insert(subject, text);
             continue;
         }
 
-        for (expected, actual) in expected.iter().zip(actual) {
-            if actual.alerted_at > expected.named_at + beside.topology.group_wait_ms {
-                violations.push(format!(
-                    "{subject}: at {} ms alone, but at {} ms beside the neighbours",
-                    expected.named_at, actual.alerted_at
-                ));
-            }
+        let group_wait_ms = beside.topology.group_wait_ms;
+        let mut pairs = expected.iter().zip(actual);
+        let late =
+            pairs.find(|(expected, actual)| actual.alerted_at > expected.named_at + group_wait_ms);
+        if let Some((expected, actual)) = late {
+            let text = format!(
+                "{subject}: at {} ms alone, but at {} ms beside the neighbours",
+                expected.named_at, actual.alerted_at
+            );
+            differences.insert(subject, text);
         }
     }
-    violations
+    differences
 }
 
 /// Lists the messages about the monitors that aren't neighbours.

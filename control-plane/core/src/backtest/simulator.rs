@@ -223,6 +223,7 @@ impl IncidentSimulator {
             ended_at: incident.outage.resolved_at,
             suppression_phase: Default::default(),
             latest_results: None,
+            awaits_region: false,
         }
     }
 

@@ -223,7 +223,12 @@ fn verdict_since(
     let (states, nth): (&[RegionState], u32) = match verdict {
         Verdict::Down => (&[Down], quorum),
         Verdict::Degraded => (&[Down, Degraded], quorum),
-        Verdict::Up => (&[Up, Degraded], (voting_regions + 1).saturating_sub(quorum)),
+        Verdict::Up => {
+            // A degraded region ends an outage, but only a healthy region ends a warning.
+            let nth = (voting_regions + 1).saturating_sub(quorum);
+            let outage_ended_at = nth_transition_time(regions, &[Up, Degraded], nth);
+            return outage_ended_at.max(nth_transition_time(regions, &[Up], nth));
+        }
         Verdict::Unknown => (&[Down, Unknown], quorum),
     };
     nth_transition_time(regions, states, nth)

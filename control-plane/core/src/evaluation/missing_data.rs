@@ -6,13 +6,10 @@ use crate::correlation::{
     last_observation,
 };
 use crate::incident::UNCONFIRMED_AFTER;
-use crate::time::{TimeDelta, Timestamp};
+use crate::liveness::RECONNECT_GRACE_PERIOD;
+use crate::time::Timestamp;
 use crate::vantage::IgnoredFailure;
 use hyperverge_protocol::monitor::MonitorSpec;
-
-/// How long the missing regions get to reconnect once results can arrive again. Without this, a
-/// region that is permanently blocked could alert just by reconnecting first.
-const RECONNECT_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
 
 /// Returns when the wait for an alert started, if the verdict has been unknown from `since` onwards.
 ///
@@ -48,11 +45,10 @@ pub(super) fn wait_started_at(
         return None;
     }
     let Some(failing_since) = failing_since else {
-        return Some(
-            monitor.results_missing_since(
-                results_delayed_until.map_or(since, |until| until.max(since)),
-            ),
-        );
+        // A region that returns with a failure has data again, even before the failure is confirmed.
+        let first_failures = monitor.regions.iter().filter_map(first_failure_after_gap);
+        let since = first_failures.chain(*results_delayed_until).fold(since, Timestamp::max);
+        return Some(monitor.results_missing_since(since));
     };
 
     let first_missed_check = |view: &RegionView| {
@@ -70,9 +66,16 @@ pub(super) fn wait_started_at(
         gap_starts.get(evaluation.quorum.saturating_sub(evaluation.down + 1) as usize);
 
     let started_at = failing_since.max(deciding_gap.copied().unwrap_or(since));
+    // Without this, a region that is permanently blocked could alert just by reconnecting first.
     let earliest_start =
         results_delayed_until.map(|until| until + RECONNECT_GRACE_PERIOD - UNCONFIRMED_AFTER);
     Some(monitor.results_missing_since(earliest_start.map_or(started_at, |at| at.max(started_at))))
+}
+
+/// Returns when a trusted region started to fail, if too few checks have failed to give it a state.
+fn first_failure_after_gap(region: &MonitorRegion) -> Option<Timestamp> {
+    region.assignment.as_ref().filter(|assignment| !assignment.distrusted)?;
+    region.row.as_ref().filter(|row| row.state == RegionState::Unknown)?.failing_since()
 }
 
 /// Returns the region's latest check, if it failed and its agent is distrusted.

@@ -46,6 +46,7 @@ mod gaps;
 pub mod installation;
 mod late;
 mod latency;
+mod later_recovery;
 mod life_cycle;
 pub mod old_rows;
 mod open;

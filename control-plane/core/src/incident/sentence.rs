@@ -205,17 +205,22 @@ pub(super) fn recovery_text(
     let no_data_note = (!regions.is_empty()).then(|| regions.join(", "));
     let was_inverted =
         open_incident.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
-    let cause = match past_cause(open_incident) {
-        // In brackets, the error would seem to explain the missing data.
-        Some(error) if no_data_note.is_some() => format!(". Last error: {error}"),
-        _ => past_cause_clause(open_incident),
-    };
+    let cause = past_error_clause(past_cause(open_incident), no_data_note.is_some());
     RecoveryText { no_data_note, suffix: cause + suffix, was_inverted, failing_regions: Vec::new() }
 }
 
 /// Returns a clause such as ` (connection refused)`.
 pub(super) fn past_cause_clause(open_incident: &OpenIncident) -> String {
-    past_cause(open_incident).map(|error| format!(" ({error})")).unwrap_or_default()
+    past_error_clause(past_cause(open_incident), false)
+}
+
+pub(super) fn past_error_clause(error: Option<String>, follows_no_data_note: bool) -> String {
+    match error {
+        // In brackets, the error would seem to explain the missing data.
+        Some(error) if follows_no_data_note => format!(". Last error: {error}"),
+        Some(error) => format!(" ({error})"),
+        None => String::new(),
+    }
 }
 
 fn past_cause(open_incident: &OpenIncident) -> Option<String> {

@@ -126,6 +126,12 @@ pub enum Mismatch {
 }
 
 impl RouteMatcher {
+    /// Returns `true` if some incident of a monitor with these labels could match.
+    pub fn may_match_monitor(&self, labels: &Labels) -> bool {
+        (self.subject.is_empty() || self.subject.contains(&SubjectKind::Monitor))
+            && labels::mismatches(&self.labels, labels).next().is_none()
+    }
+
     /// Returns every reason why `incident` doesn't match, or an empty list if it matches.
     pub fn mismatches(&self, incident: &IncidentAttributes) -> Vec<Mismatch> {
         let mut mismatches: Vec<Mismatch> =

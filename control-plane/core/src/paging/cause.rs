@@ -1,6 +1,6 @@
 //! Finds the common cause of incidents that start at about the same time.
 
-use super::{Candidate, Input, Parent, ParentState};
+use super::{Audience, Candidate, Input, Parent, ParentState};
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
 use crate::time::{TimeDelta, Timestamp};
@@ -12,12 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// interval.
 const BASE_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 /// Upper limit on the grouping window after adding the check interval.
-const MAX_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
+pub(super) const MAX_GROUPING_WINDOW: TimeDelta = TimeDelta::from_mins(15);
 
 const UPGRADE_CAUSE_TEXT: &str = "degraded or without data";
-/// Versions up to 0.5.0 stop alerting if they load a group of an unknown kind, so a
-/// [`CauseKind::Failure`] is stored as a region with this prefix. Never change it.
-const STORED_FAILURE_PREFIX: &str = "any region, failing with ";
 
 /// The kinds of cause that incidents can share, ordered from most to least specific.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -52,34 +49,35 @@ string_enum!(
     Failure = "failure"
 );
 
+impl CauseKind {
+    /// Returns `true` if unrelated outages can share this kind of cause by coincidence. Such a cause
+    /// only groups incidents that have the same [`Audience`] and [failed together](failed_together).
+    pub(super) fn is_guess(self) -> bool {
+        matches!(self, Self::Network | Self::Region | Self::Failure)
+    }
+}
+
 /// The most likely common cause of a group of incidents.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cause {
     pub kind: CauseKind,
     pub value: String,
+    /// The recipients to whom a guess is limited. Only the planner sets it.
+    #[serde(default, skip_serializing_if = "Audience::is_unset")]
+    pub audience: Audience,
 }
 
 impl Cause {
-    pub(super) fn new(kind: CauseKind, value: impl Into<String>) -> Self {
-        Self { kind, value: value.into() }
+    pub fn new(kind: CauseKind, value: impl Into<String>) -> Self {
+        Self { kind, value: value.into(), audience: Audience::default() }
     }
 
-    /// Returns the form to store in the database, which older replicas can read.
-    pub fn to_stored(&self) -> Self {
-        match self.kind {
-            CauseKind::Failure => {
-                Self::new(CauseKind::Region, format!("{STORED_FAILURE_PREFIX}{}", self.value))
-            }
-            _ => self.clone(),
+    /// Limits a guess to the incidents of one audience. A known cause applies to every audience.
+    pub(super) fn for_audience(mut self, audience: Audience) -> Self {
+        if self.kind.is_guess() {
+            self.audience = audience;
         }
-    }
-
-    /// Reverses [`Self::to_stored`].
-    pub fn from_stored(kind: CauseKind, value: String) -> Self {
-        match value.strip_prefix(STORED_FAILURE_PREFIX) {
-            Some(failure) => Self::new(CauseKind::Failure, failure),
-            None => Self { kind, value },
-        }
+        self
     }
 
     /// Returns the number of incidents that must share this cause to form a group.
@@ -201,7 +199,9 @@ pub(super) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
     // An outage alerts without waiting for the other regions, so it must be grouped without them.
     let may_share_region = !attributes.are_regions_unverified || candidate.verdict == Verdict::Down;
 
-    let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
+    let to_cause = |kind| {
+        move |value: &String| Cause::new(kind, value.clone()).for_audience(attributes.audience)
+    };
     parents
         .map(to_cause(CauseKind::Parent))
         .chain(attributes.token_server.iter().map(to_cause(CauseKind::TokenServer)))
@@ -229,13 +229,17 @@ pub(super) fn joinable_causes(candidate: &Candidate) -> BTreeSet<Cause> {
 pub(super) fn failure_cause(candidate: &Candidate) -> Option<Cause> {
     let failure = candidate.attributes.failure.as_ref()?;
     let is_ongoing = !candidate.resolved && candidate.verdict == Verdict::Down;
-    (is_ongoing || (candidate.detected_late && !candidate.paged))
-        .then(|| Cause::new(CauseKind::Failure, failure))
+    (is_ongoing || (candidate.detected_late && !candidate.paged)).then(|| {
+        Cause::new(CauseKind::Failure, failure).for_audience(candidate.attributes.audience)
+    })
 }
 
 fn region_cause(candidate: &Candidate) -> Option<Cause> {
     let regions = Vec::from_iter(candidate.attributes.regions.iter().map(String::as_str));
-    (!regions.is_empty()).then(|| Cause::new(CauseKind::Region, regions.join(", ")))
+    (!regions.is_empty()).then(|| {
+        Cause::new(CauseKind::Region, regions.join(", "))
+            .for_audience(candidate.attributes.audience)
+    })
 }
 
 /// Returns `true` if the failure could have been caused by a monitor that `candidate` depends on.
@@ -287,6 +291,20 @@ fn is_widely_shared(cause: &Cause) -> bool {
 pub(super) fn started_together(a: (Timestamp, TimeDelta), b: (Timestamp, TimeDelta)) -> bool {
     let max_gap = BASE_GROUPING_WINDOW.saturating_add(a.1.max(b.1)).min(MAX_GROUPING_WINDOW);
     (a.0 - b.0).abs() <= max_gap
+}
+
+/// Returns `true` if the candidate's monitor still worked when the alert was due for a failure that
+/// started at `started_at`.
+pub(super) fn is_new_problem(input: &Input, candidate: &Candidate, started_at: Timestamp) -> bool {
+    candidate.attributes.last_passed_at > Some(started_at.saturating_add(input.group_wait))
+}
+
+/// Returns `true` if two incidents started together, and neither monitor outlasted the other's
+/// failure.
+pub(super) fn failed_together(input: &Input, a: &Candidate, b: &Candidate) -> bool {
+    started_together((a.started_at, a.interval), (b.started_at, b.interval))
+        && !is_new_problem(input, a, b.started_at)
+        && !is_new_problem(input, b, a.started_at)
 }
 
 /// Incidents with a common cause.
@@ -352,14 +370,16 @@ fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) 
         return members.to_vec();
     }
 
-    let start_and_interval = |position: &usize| {
-        let candidate = &input.candidates[*position];
-        (candidate.started_at, candidate.interval)
+    let is_concurrent = |a: &Candidate, b: &Candidate| {
+        if cause.kind.is_guess() {
+            return failed_together(input, a, b);
+        }
+        started_together((a.started_at, a.interval), (b.started_at, b.interval))
     };
     let runs = members.iter().enumerate().map(|(index, first)| {
-        let concurrent_members = members[index..].iter().filter(|member| {
-            started_together(start_and_interval(first), start_and_interval(member))
-        });
+        let concurrent_members = members[index..]
+            .iter()
+            .filter(|member| is_concurrent(&input.candidates[*first], &input.candidates[**member]));
         concurrent_members.copied().collect::<Vec<_>>()
     });
     runs.into_iter()

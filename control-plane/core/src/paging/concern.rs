@@ -239,6 +239,7 @@ impl<'a> EvidenceSelector<'a> {
             groups: groups.cloned().collect(),
             population: population.map(|(cause, count)| (cause.clone(), *count)).collect(),
             candidates,
+            group_wait: self.input.group_wait,
         }
     }
 

@@ -21,6 +21,8 @@ pub struct StoredGroup {
     /// Whether the group is low-priority, because its monitors fail in too few regions to count as
     /// down.
     pub quiet: bool,
+    /// When the first of the failures that formed the group started. Not stored before 0.7.0.
+    pub started_at: Option<Timestamp>,
     /// When the most recent member started failing.
     pub newest_started_at: Timestamp,
     /// The longest check interval among the members.
@@ -59,6 +61,7 @@ impl StoredGroup {
             id: self.id,
             cause: self.cause.clone(),
             lead: self.lead_incident_id,
+            started_at: self.started_at,
             latest_started_at: self.newest_started_at,
             interval: self.interval_ms,
             is_low_priority: self.quiet,

@@ -15,6 +15,8 @@ impl ChangesBuilder<'_> {
     ) {
         let members: Vec<&Candidate> =
             planned_group.member_ids().filter_map(|id| self.candidates.get(&id)).copied().collect();
+        let similar_alerts =
+            planned_group.similar_alerts.iter().filter_map(|id| self.candidates.get(id));
         let previous_id = self
             .context
             .previous_groups
@@ -30,6 +32,7 @@ impl ChangesBuilder<'_> {
             resolved_at: None,
             paged: false,
             quiet: planned_group.is_low_priority,
+            started_at: members.iter().chain(similar_alerts).map(|member| member.started_at).min(),
             newest_started_at: members
                 .iter()
                 .map(|member| member.started_at)

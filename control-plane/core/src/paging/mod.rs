@@ -15,6 +15,7 @@
 //! | `fresh_check.rs` | The new check that an alert needs after a suppression |
 //! | `parents.rs` | How long a monitor waits for the monitors in its `depends_on` |
 //! | `cause.rs`, `population.rs`, `groups/` | Grouping incidents with a common cause into one alert |
+//! | `audience.rs`, `passed_checks.rs` | Which incidents a guess about their cause may merge |
 //! | `past_outage.rs`, `decision.rs` | Whether an outage that ended without an alert needs one |
 //! | `coverage.rs` | The periods in which that alert was suppressed |
 //! | `late.rs` | Waiting to group such alerts |
@@ -29,6 +30,7 @@
 
 mod affected;
 mod alerts;
+mod audience;
 mod cause;
 mod changes;
 mod concern;
@@ -46,6 +48,7 @@ mod network;
 mod notice;
 mod parents;
 mod parts;
+mod passed_checks;
 mod past_outage;
 mod population;
 mod queue;
@@ -71,9 +74,10 @@ pub use affected::AffectedMonitors;
 pub use alerts::{
     AlertChanges, AlertKey, AlertLevel, AlertMembership, AlertMessage, AlertSnapshot,
     FORECAST_HORIZON, FollowUp, Forecast, InheritedAcknowledgement, LinkCoverage, Outbox,
-    PassedCheck, RESUME_GRACE_PERIOD, ReconcileRequest, SeverityChange, forecast, link_coverage,
+    RESUME_GRACE_PERIOD, ReconcileRequest, SeverityChange, forecast, link_coverage,
     reconcile_alerts,
 };
+pub use audience::Audience;
 pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
     Membership, PagingChanges, PostponedNotification, ProcessedNotification, Settlement,
@@ -92,6 +96,7 @@ pub use job_grace::JobMaintenance;
 pub use network::{is_proxy_address, network_prefix};
 pub use parents::{Parent, ParentState, outage_suppresses};
 pub use parts::{BatchedPlan, DeferredBatches, PlanBatch};
+pub use passed_checks::PassedCheck;
 pub use past_outage::PastOutage;
 pub use population::{MonitorPopulation, causes_to_count, count_population};
 pub use queue::{
@@ -124,6 +129,9 @@ pub struct Input {
     /// Number of enabled monitors that share each cause, where known.
     #[serde(default, with = "pairs")]
     pub population: BTreeMap<Cause, u32>,
+    /// How long a new outage's alert waits for related outages.
+    #[serde(default, rename = "group_wait_ms")]
+    pub group_wait: TimeDelta,
 }
 
 /// An incident that may need a notification, or may be grouped with others.
@@ -170,7 +178,8 @@ pub struct Candidate {
     #[serde(rename = "hold")]
     pub suppression: Option<ActiveSuppression>,
     /// For a single-region monitor, when that region last found any other target healthy. `None` if
-    /// the monitor has several regions or the region checks nothing else.
+    /// the monitor has several regions, its target responded, or the region checks nothing else
+    /// for the same recipients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub others_healthy_at: Option<Timestamp>,
     /// Whether the monitor has no data only because its regions are offline. Offline regions are
@@ -209,6 +218,10 @@ pub struct Candidate {
     /// The monitor's latest results, or `None` if a check can't confirm this kind of incident.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latest_results: Option<LatestResults>,
+    /// Whether one of the monitor's regions is about to have data again, because it is reconnecting
+    /// after control plane downtime or confirming its first failure.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_region: bool,
 }
 
 impl Candidate {
@@ -254,6 +267,11 @@ pub struct GroupingAttributes {
     /// The reason for an outage, including any HTTP status, such as `HTTP 500`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    #[serde(default, skip_serializing_if = "Audience::is_unset")]
+    pub audience: Audience,
+    /// When the monitor last passed a check before its outage. Only set until the outage alerts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_passed_at: Option<Timestamp>,
 }
 
 /// An open group of incidents with a common cause.
@@ -263,6 +281,9 @@ pub struct Group {
     pub cause: Cause,
     /// The group's primary incident, whose ID identifies the group's alerts.
     pub lead: IncidentId,
+    /// When the first of the failures that formed the group started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started_at: Option<Timestamp>,
     /// When the most recent member started failing.
     #[serde(rename = "newest_started_at")]
     pub latest_started_at: Timestamp,

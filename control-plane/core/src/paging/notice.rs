@@ -8,6 +8,8 @@ use crate::notification::{Notice, NoticeEnd, NoticeKind, NoticeSubject};
 impl PagingSnapshot {
     /// Builds a notification that describes the current state of `incident`.
     pub fn build_notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
+        let updated_incident = self.with_later_recoveries(incident);
+        let incident = updated_incident.as_ref().unwrap_or(incident);
         let monitor = self.monitor(incident);
         let url = public_url.trim_end_matches('/');
         let is_duration_uncertain = self.uncertain_durations.contains(&incident.id);

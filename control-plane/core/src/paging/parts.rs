@@ -6,7 +6,7 @@
 //! is never split, and a monitor is never separated from its dependants.
 
 use super::stage::is_resolution_pending;
-use super::{Candidate, GroupRef, Input, PagingSnapshot, Plan, SuppressionReason};
+use super::{Candidate, GroupRef, Input, Plan, SuppressionReason};
 use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
 use crate::subject::SubjectKind;
@@ -49,14 +49,11 @@ impl BatchedPlan {
         &self.deferred.batches
     }
 
-    /// Returns the plan for the first transaction. Pass `refreshed_snapshot` if any of its
-    /// incidents have changed since planning.
-    pub fn first_batch(&self, refreshed_snapshot: Option<&PagingSnapshot>) -> PlanBatch<'_> {
-        let input = match refreshed_snapshot {
-            Some(snapshot) => Input {
-                population: self.input.population.clone(),
-                ..snapshot.planner_input(self.planned_at)
-            },
+    /// Returns the plan for the first transaction. Pass `refreshed_input` if any of its incidents
+    /// have changed since planning.
+    pub fn first_batch(&self, refreshed_input: Option<Input>) -> PlanBatch<'_> {
+        let input = match refreshed_input {
+            Some(input) => Input { population: self.input.population.clone(), ..input },
             None if self.deferred.excluded_ids.is_empty() => {
                 return PlanBatch { input: Cow::Borrowed(&self.input), plan: self.plan.clone() };
             }

@@ -1,6 +1,6 @@
 //! Counts the monitors that a cause could affect, for [`Input::population`].
 
-use super::{Cause, CauseKind, Input, network_prefix, shared_causes};
+use super::{Audience, Cause, CauseKind, Input, network_prefix, shared_causes};
 use crate::ids::MonitorId;
 use crate::notification::NoticeKind;
 use crate::time::Timestamp;
@@ -58,7 +58,10 @@ pub fn count_population(
         let to_cause = |kind| move |value: &String| Cause::new(kind, value.clone());
         let addresses = addresses.iter().map(to_cause(CauseKind::Address));
         for cause in addresses.chain(networks.iter().map(to_cause(CauseKind::Network))) {
-            count_if_healthy(&cause, monitor);
+            let last = cause.clone().for_audience(Audience(u64::MAX));
+            for (cause, _) in causes.range(cause..=last) {
+                count_if_healthy(cause, monitor);
+            }
         }
     }
 

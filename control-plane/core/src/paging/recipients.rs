@@ -48,7 +48,7 @@ pub struct ChannelTarget {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MonitorRouting {
     pub(super) attributes: IncidentAttributes,
-    notify: Vec<String>,
+    pub(super) notify: Vec<String>,
 }
 
 impl MonitorRouting {

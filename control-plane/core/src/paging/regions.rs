@@ -1,11 +1,12 @@
 //! Compares the regions in which an incident's monitor fails with its other regions, for grouping
 //! and for the text of notifications.
 
-use super::MonitorFacts;
-use crate::correlation::{CrossCheck, OngoingFailure, RegionState, Scope};
-use crate::incident::{Incident, Track};
+use super::{MonitorFacts, PagingSnapshot};
+use crate::correlation::{AGENT_OFFLINE, CrossCheck, OngoingFailure, RegionState, Scope};
+use crate::incident::{Finding, Incident, NO_DATA_AFTER, Track};
+use crate::liveness::RECONNECT_GRACE_PERIOD;
 use crate::notification::NoticeRegion;
-use crate::time::TimeDelta;
+use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
 /// Failure reasons that imply a response from the target, and therefore a working network.
@@ -22,6 +23,9 @@ pub(super) struct SuspectRegions {
 
 /// Returns the names of the regions that the incident needs in [`MonitorFacts::latest_outcomes`].
 pub fn regions_to_cross_check(incident: &Incident) -> Vec<&str> {
+    if incident.resolved_at.is_some() {
+        return unrecovered_regions(incident).map(|region| region.region.as_str()).collect();
+    }
     if !needs_cross_check(incident) {
         return Vec::new();
     }
@@ -29,6 +33,80 @@ pub fn regions_to_cross_check(incident: &Incident) -> Vec<&str> {
         matches!(region_state(region), RegionState::Up | RegionState::Degraded)
     };
     incident.regions.iter().filter(is_responding).map(|region| region.region.as_str()).collect()
+}
+
+/// Returns the regions that a recovery notification would report as still failing or without data.
+fn unrecovered_regions(incident: &Incident) -> impl Iterator<Item = &NoticeRegion> {
+    let recovery = incident.details.recovery.as_ref();
+    incident.regions.iter().filter(move |region| {
+        recovery.is_some_and(|recovery| {
+            region_state(region) == RegionState::Unknown
+                || recovery.failing_regions.contains(&region.region)
+        })
+    })
+}
+
+impl PagingSnapshot {
+    /// Returns a resolved incident as it stands now, if one of its regions has recovered since.
+    pub(super) fn with_later_recoveries(&self, incident: &Incident) -> Option<Incident> {
+        let monitor = self.monitor(incident)?;
+        let has_recovered = |region: &&NoticeRegion| {
+            final_outcome(monitor, incident, region) == Some(RegionState::Up)
+        };
+        let recovered = unrecovered_regions(incident).filter(has_recovered);
+        let names: BTreeSet<&str> = recovered.map(|region| region.region.as_str()).collect();
+        if names.is_empty() {
+            return None;
+        }
+        Some(incident.with_recovered_regions(&names, monitor.verdict))
+    }
+
+    /// Returns `true` if the control plane has just resumed, and the incident shows a region whose
+    /// agent may not have reconnected yet.
+    pub(super) fn awaits_reconnection(&self, incident: &Incident, now: Timestamp) -> bool {
+        let Some((resumed_at, monitor)) = self.resumed_at.zip(self.monitor(incident)) else {
+            return false;
+        };
+        let is_missing = |region: &NoticeRegion| {
+            region.reason.as_deref() == Some(AGENT_OFFLINE)
+                && final_outcome(monitor, incident, region).is_none()
+        };
+        now - resumed_at < RECONNECT_GRACE_PERIOD && incident.regions.iter().any(is_missing)
+    }
+
+    /// Returns `true` if the incident is about missing data, but a region has just reported a failure
+    /// that its next checks will confirm or rule out.
+    pub(super) fn has_data_again(&self, incident: &Incident, now: Timestamp) -> bool {
+        let failing_since = self.monitor(incident).and_then(|monitor| monitor.failing_since);
+        incident.resolved_at.is_none()
+            && incident.finding() == Finding::NoData
+            && failing_since.is_some_and(|at| at > incident.started_at && now - at < NO_DATA_AFTER)
+    }
+}
+
+/// Returns what the region's latest check found, unless that check is too old to say how the
+/// incident ended.
+fn final_outcome(
+    monitor: &MonitorFacts,
+    incident: &Incident,
+    region: &NoticeRegion,
+) -> Option<RegionState> {
+    let since = incident.ended_at()?.saturating_sub(TimeDelta::from_std(monitor.spec.interval.0));
+    let latest = monitor.latest_outcomes.get(&region.region)?;
+    (latest.started_at > since.max(incident.started_at)).then_some(latest.state)
+}
+
+/// Returns the monitor's only region, unless the failure shows that the region's network works.
+pub(super) fn unverified_sole_region(incident: &Incident) -> Option<&str> {
+    match incident.regions.as_slice() {
+        [region] if !has_response(incident) => Some(&region.region),
+        _ => None,
+    }
+}
+
+/// Returns `true` if the incident's failure shows that the network works.
+fn has_response(incident: &Incident) -> bool {
+    incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause))
 }
 
 /// Returns `true` if the incident lists both failing and responding regions.
@@ -59,9 +137,7 @@ pub(super) fn suspect_regions(monitor: &MonitorFacts, incident: &Incident) -> Su
     let results: Vec<CrossCheck> = regions_in(&[RegionState::Up, RegionState::Degraded])
         .filter_map(|region| cross_check(monitor, incident, region))
         .collect();
-    let has_responded =
-        incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause));
-    if results.contains(&CrossCheck::Failed) || (results.is_empty() && has_responded) {
+    if results.contains(&CrossCheck::Failed) || (results.is_empty() && has_response(incident)) {
         return SuspectRegions::default();
     }
     let is_unverified = !results.is_empty() && !results.contains(&CrossCheck::Passed);

@@ -1,14 +1,15 @@
 //! Builds the input to [`super::plan`] from stored state.
 
+use super::audience::Audiences;
 use super::job_grace::JobMaintenance;
 use super::late::is_detected_late;
 use super::parents::PARENT_WAIT_TIMEOUT;
-use super::regions::suspect_regions;
+use super::regions::{suspect_regions, unverified_sole_region};
 use super::stored_reason::StoredReason;
 use super::{
-    AffectedMonitors, AlertDecision, Candidate, Group, GroupingAttributes, Input, Parent,
-    ParentState, PendingNotification, StoredGroup, SuppressionHistory, SuppressionPhase,
-    network_prefix, outage_suppresses,
+    AffectedMonitors, AlertDecision, Audience, Candidate, Group, GroupingAttributes, Input, Parent,
+    ParentState, PassedCheck, PendingNotification, RecipientResolver, StoredGroup,
+    SuppressionHistory, SuppressionPhase, network_prefix, outage_suppresses,
 };
 use crate::correlation::confirmation::LastConfirmation;
 use crate::correlation::{
@@ -23,6 +24,7 @@ use crate::objective::ObjectiveSpec;
 use crate::people::teams::TEAM_LABEL;
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
+use crate::vantage::HealthyTargets;
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
@@ -71,9 +73,9 @@ pub struct PagingSnapshot {
     pub uncertain_starts: BTreeSet<IncidentId>,
     /// How long a new outage's alert waits for related outages.
     pub group_wait: TimeDelta,
-    /// When each region last reported any target as healthy, keyed by region name. Loaded only if a
+    /// The targets that each region finds healthy, keyed by region name. Loaded only if a
     /// single-region monitor is down.
-    pub region_last_healthy_at: BTreeMap<String, Timestamp>,
+    pub healthy_targets: BTreeMap<String, HealthyTargets>,
     /// Names of the regions that have an incident because they are offline.
     pub offline_regions: BTreeSet<String>,
     /// The monitors affected by each offline agent or region, keyed by incident ID.
@@ -82,6 +84,11 @@ pub struct PagingSnapshot {
     pub upgraded_at: Option<Timestamp>,
     /// Whether late results have arrived that the verdict history doesn't include yet.
     pub has_history_backlog: bool,
+    /// The latest passed checks of the monitors that may join another outage's alert.
+    pub passed_checks: BTreeMap<MonitorId, Vec<PassedCheck>>,
+    /// When the control plane resumed after downtime, if that was within the last
+    /// [`RESUME_GRACE_PERIOD`](super::RESUME_GRACE_PERIOD).
+    pub resumed_at: Option<Timestamp>,
 }
 
 /// The delivery status of an alert, ordered from worst to best.
@@ -215,7 +222,7 @@ impl ParentFacts {
 
 impl PagingSnapshot {
     /// Builds the planner's input, leaving [`Input::population`] empty.
-    pub fn planner_input(&self, now: Timestamp) -> Input {
+    pub fn planner_input(&self, recipients: &RecipientResolver, now: Timestamp) -> Input {
         let mut notifications_by_incident: BTreeMap<IncidentId, Vec<PendingNotification>> =
             BTreeMap::new();
         let mut phases: BTreeMap<IncidentId, SuppressionPhase> = BTreeMap::new();
@@ -238,6 +245,8 @@ impl PagingSnapshot {
             notifications_by_incident.keys().any(|id| self.incidents.contains_key(id));
         let mut decisions = self.decide_alerts(now);
 
+        let mut audiences = Audiences::new(recipients);
+        let last_healthy_times = self.last_healthy_times(&mut audiences);
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
             let mut notifications =
@@ -250,23 +259,41 @@ impl PagingSnapshot {
                 || is_ungrouped_certificate_alert(incident)
             {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
+                let attributes = if has_pending_notifications {
+                    self.grouping_attributes(incident, &mut audiences)
+                } else {
+                    GroupingAttributes::default()
+                };
+                let region = unverified_sole_region(incident);
                 candidates.push(Candidate {
+                    others_healthy_at: region.and_then(|region| {
+                        last_healthy_times.get(&(region, attributes.audience)).copied()
+                    }),
                     has_waited_for_group: was_delayed,
                     decision: decisions.remove(&incident.id).unwrap_or_default(),
                     suppression_phase: phases.get(&incident.id).copied().unwrap_or_default(),
-                    ..self.build_candidate(incident, notifications, has_pending_notifications, now)
+                    attributes,
+                    ..self.build_candidate(incident, notifications, now)
                 });
             }
         }
 
         let groups = self.groups.values().map(|(group, unresolved_count)| {
             let lead_incident = self.incidents.get(&group.lead_incident_id);
+            let lead_monitor = lead_incident.and_then(|lead| self.monitor(lead));
+            let audience = lead_monitor.map(|monitor| audiences.for_monitor(&monitor.spec));
             Group {
+                cause: group.cause.clone().for_audience(audience.unwrap_or_default()),
                 severity: lead_incident.map(|lead| self.notification_severity(lead, !group.quiet)),
                 ..group.to_planner_group(*unresolved_count)
             }
         });
-        Input { candidates, groups: groups.collect(), ..Input::default() }
+        Input {
+            candidates,
+            groups: groups.collect(),
+            group_wait: self.group_wait,
+            ..Input::default()
+        }
     }
 
     /// Returns the incident's monitor, if its subject is a monitor.
@@ -317,7 +344,6 @@ impl PagingSnapshot {
         &self,
         incident: &Incident,
         notifications: Vec<PendingNotification>,
-        has_pending_notifications: bool,
         now: Timestamp,
     ) -> Candidate {
         let monitor = self.monitor(incident);
@@ -357,10 +383,7 @@ impl PagingSnapshot {
             quorum_failed_at: monitor.and_then(|monitor| last_failed_at(monitor, incident)),
             group: incident.group_id.filter(|id| self.groups.contains_key(id)),
             pending: notifications,
-            attributes: monitor
-                .filter(|_| has_pending_notifications)
-                .map(|monitor| grouping_attributes(monitor, incident))
-                .unwrap_or_default(),
+            attributes: GroupingAttributes::default(),
             parents: spec
                 .map(|spec| self.build_parents(incident, spec, severity))
                 .unwrap_or_default(),
@@ -376,19 +399,34 @@ impl PagingSnapshot {
                 failed_at,
             )
             .or_else(|| self.extended_maintenance(incident, failed_at)),
-            others_healthy_at: self.sole_region_healthy_at(incident),
+            others_healthy_at: None,
             notified_by_region: self.is_covered_by_region_alert(incident),
             detected_late: is_detected_late(incident),
             decision: AlertDecision::Undecided,
             has_waited_for_group: false,
             suppression_phase: SuppressionPhase::None,
             latest_results: monitor.and_then(|monitor| latest_results(monitor, incident)),
+            awaits_region: self.awaits_reconnection(incident, now)
+                || self.has_data_again(incident, now),
             predates_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
                 && matches!(
                     Finding::from_stored(incident.verdict, incident.scope),
                     Finding::Degraded | Finding::NoData
                 ),
+        }
+    }
+
+    fn grouping_attributes(
+        &self,
+        incident: &Incident,
+        audiences: &mut Audiences<'_>,
+    ) -> GroupingAttributes {
+        let Some(monitor) = self.monitor(incident) else { return GroupingAttributes::default() };
+        GroupingAttributes {
+            audience: audiences.for_monitor(&monitor.spec),
+            last_passed_at: self.last_passed_at(incident),
+            ..target_attributes(monitor, incident)
         }
     }
 
@@ -426,13 +464,20 @@ impl PagingSnapshot {
         }
     }
 
-    fn sole_region_healthy_at(&self, incident: &Incident) -> Option<Timestamp> {
-        match incident.regions.as_slice() {
-            [sole_region] if incident.monitor_id().is_some() => {
-                self.region_last_healthy_at.get(&sole_region.region).copied()
+    /// Returns when each region last found any target healthy, for each audience that has healthy
+    /// monitors there. Other audiences have no later failures to wait for.
+    fn last_healthy_times(
+        &self,
+        audiences: &mut Audiences<'_>,
+    ) -> BTreeMap<(&str, Audience), Timestamp> {
+        let mut times = BTreeMap::new();
+        for (region, targets) in &self.healthy_targets {
+            for spec in &targets.monitors {
+                let key = (region.as_str(), audiences.for_monitor(spec));
+                times.extend(targets.last_checked_at.map(|at| (key, at)));
             }
-            _ => None,
         }
+        times
     }
 
     /// Returns `true` if the monitor has no data only because regions are offline, which is
@@ -485,7 +530,7 @@ pub(super) fn latest_results(monitor: &MonitorFacts, incident: &Incident) -> Opt
     is_checkable.then_some(monitor.latest_results)
 }
 
-fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttributes {
+fn target_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAttributes {
     // Heartbeat monitors have nothing to group by: they run in no region, and their target is only
     // a description.
     if monitor.spec.kind == Kind::Heartbeat {
@@ -505,7 +550,6 @@ fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingA
     }
     let regions = suspect_regions(monitor, incident);
     GroupingAttributes {
-        token_server: None,
         host: Some(monitor.spec.connection_host().to_lowercase()),
         addresses: monitor.addresses.clone(),
         networks: monitor.addresses.iter().filter_map(|address| network_prefix(address)).collect(),
@@ -513,6 +557,7 @@ fn grouping_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingA
         regions: regions.names,
         are_regions_unverified: regions.is_unverified,
         failure: describe_failure(incident),
+        ..GroupingAttributes::default()
     }
 }
 
@@ -527,7 +572,7 @@ fn describe_failure(incident: &Incident) -> Option<String> {
             Some(Observed::HttpStatus(status)) => Some(format!("HTTP {status}")),
             _ => None,
         });
-    // Older agents only report the status in their message.
+    // Results that were stored without failure details only have the status in their message.
     status.or_else(|| incident.describe_cause())
 }
 

@@ -67,6 +67,26 @@ pub(super) fn next_step<'a>(
     graph: &DependencyGraph<'a>,
     now: Timestamp,
 ) -> NotificationStep<'a> {
+    use NotificationStep::{Announce, Escalate, Idle, OutagePending, Resolve};
+    let step = step_for_pending_notifications(candidate, phase, graph, now);
+    if !candidate.awaits_region {
+        return step;
+    }
+
+    // A message would say that a region has no data, just before its results count again.
+    match step {
+        Announce { low_priority: false, resolved: false, .. } => OutagePending,
+        Announce { .. } | Escalate { .. } | Resolve { .. } => Idle,
+        _ => step,
+    }
+}
+
+fn step_for_pending_notifications<'a>(
+    candidate: &'a Candidate,
+    phase: SuppressionPhase,
+    graph: &DependencyGraph<'a>,
+    now: Timestamp,
+) -> NotificationStep<'a> {
     let find_notification = |kind, low_priority| {
         let mut notifications = candidate.pending.iter();
         notifications.find(|notification: &&PendingNotification| {

@@ -63,6 +63,7 @@ pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
         notify_at: None,
         suppression_phase: Default::default(),
         latest_results: None,
+        awaits_region: false,
         severity: None,
     }
 }
@@ -107,7 +108,7 @@ fn incidents_on_same_host_share_one_notification() {
     assert_eq!(plan.announcements.len(), 1);
     assert_eq!(plan.announcements[0].group, Some(GroupRef::LedBy(id(1))));
     let group = &plan.new_groups[0];
-    assert_eq!(group.cause, Cause { kind: CauseKind::Host, value: "edge.example".into() });
+    assert_eq!(group.cause, Cause::new(CauseKind::Host, "edge.example"));
     assert_eq!(group.summary, "3 monitors on the host edge.example are down");
     assert_eq!((group.lead, &group.members), (id(1), &vec![id(2), id(3)]));
     assert_eq!(plan.joins.len(), 2);
@@ -167,6 +168,7 @@ fn late_incident_joins_group_without_new_announcement() {
         id: GroupId::from_u128(77),
         cause: first_plan.new_groups[0].cause.clone(),
         lead: id(1),
+        started_at: None,
         latest_started_at: NOW - ms(60_000),
         interval: ms(60_000),
         is_low_priority: false,
@@ -406,7 +408,7 @@ fn incidents_are_not_grouped_by_healthy_parent_monitor() {
     // has the same dependency, but not if the primary monitor is that dependency.
     let plan_late_child = |primary_incident: Candidate| {
         let group = Group {
-            cause: Cause { kind: CauseKind::Parent, value: "monitor-1".to_owned() },
+            cause: Cause::new(CauseKind::Parent, "monitor-1"),
             lead: primary_incident.incident_id,
             is_low_priority: false,
             ..low_priority_group(1)
@@ -435,7 +437,7 @@ fn common_cause_detection_ignores_old_incidents() {
         },
         ..down_candidate(number, "unused.example")
     };
-    let cause = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".to_owned() };
+    let cause = Cause::new(CauseKind::Network, "192.0.2.0/24");
     let old_incident = incident_in_network(1, NOW - ms(90_000_000));
     let recent_incidents =
         [incident_in_network(2, NOW - ms(6_000)), incident_in_network(3, NOW - ms(3_000))];
@@ -525,8 +527,9 @@ fn low_priority_member(number: u128) -> Candidate {
 pub(crate) fn low_priority_group(unresolved_count: u32) -> Group {
     Group {
         id: GroupId::from_u128(77),
-        cause: Cause { kind: CauseKind::Host, value: "edge.example".to_owned() },
+        cause: Cause::new(CauseKind::Host, "edge.example"),
         lead: id(1),
+        started_at: None,
         latest_started_at: NOW - ms(6_000),
         interval: ms(60_000),
         is_low_priority: true,
@@ -606,7 +609,7 @@ fn decision_record_omits_other_incidents_in_mostly_healthy_network() {
         Candidate { attributes, ..down_candidate(number, "") }
     };
     let candidates: Vec<_> = (1..=50).map(incident_in_network).collect();
-    let network = Cause { kind: CauseKind::Network, value: "192.0.2.0/24".into() };
+    let network = Cause::new(CauseKind::Network, "192.0.2.0/24");
     let evidence_size = |population| {
         let population = [(network.clone(), population)].into();
         let input = Input { candidates: candidates.clone(), population, ..Input::default() };
@@ -730,8 +733,9 @@ proptest! {
         let lead = candidates.first().map_or(id(0), |candidate| candidate.incident_id);
         let group = Group {
             id: GroupId::from_u128(1_000),
-            cause: Cause { kind: CauseKind::Host, value: "host-1.example".into() },
+            cause: Cause::new(CauseKind::Host, "host-1.example"),
             lead,
+            started_at: None,
             latest_started_at: NOW - ms(50_000),
             interval: ms(60_000),
             is_low_priority: quiet,

@@ -7,7 +7,8 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::overload::OverloadLimits;
 use hyperverge_control_core::paging::{
-    BatchedPlan, DecisionContext, PagingChanges, PagingSnapshot, PlanBatch, changes_from_plan,
+    BatchedPlan, DecisionContext, PagingChanges, PagingSnapshot, PlanBatch, RecipientResolver,
+    changes_from_plan,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::confirm::request_extra_checks;
@@ -28,6 +29,7 @@ pub(super) struct NotificationRun<'a> {
     public_url: &'a str,
     now: Timestamp,
     snapshot: PagingSnapshot,
+    recipients: RecipientResolver,
     pub(super) plan: BatchedPlan,
 }
 
@@ -43,7 +45,8 @@ impl<'a> NotificationRun<'a> {
     ) -> Result<Self, StoreError> {
         let snapshot =
             load::load_snapshot(tx, organisation_id, lazy_fleet, group_wait, now).await?;
-        let mut input = snapshot.planner_input(now);
+        let recipients = channels::load_recipient_resolver(tx, organisation_id, now).await?;
+        let mut input = snapshot.planner_input(&recipients, now);
         input.population = neighbours::count_monitors_by_cause(
             tx,
             organisation_id,
@@ -54,7 +57,7 @@ impl<'a> NotificationRun<'a> {
         )
         .await?;
         let plan = BatchedPlan::new(input, OverloadLimits::DEFAULT.incidents_per_batch, now);
-        Ok(Self { organisation_id, public_url, now, snapshot, plan })
+        Ok(Self { organisation_id, public_url, now, snapshot, recipients, plan })
     }
 
     /// Writes the first batch of the plan, replanning if any incidents have changed since the
@@ -78,7 +81,8 @@ impl<'a> NotificationRun<'a> {
             )
             .await?;
         }
-        write_plan(tx, self, self.plan.first_batch(has_changed.then_some(&self.snapshot))).await
+        let input = has_changed.then(|| self.snapshot.planner_input(&self.recipients, now));
+        write_plan(tx, self, self.plan.first_batch(input)).await
     }
 
     /// Writes one deferred batch of the plan. Incidents that have changed since the snapshot are
@@ -118,7 +122,7 @@ async fn write_plan(
         );
     }
 
-    let recipients = &channels::load_recipient_resolver(tx, organisation_id, now).await?;
+    let recipients = &run.recipients;
     let context = DecisionContext { recipients, previous_groups, include_evidence: true };
     let mut changes =
         changes_from_plan(&run.snapshot, &input, plan, context, &mut clock::new_id, now);

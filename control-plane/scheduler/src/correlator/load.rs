@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationI
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, QueuedNotification,
-    is_certificate_related, is_proxy_address,
+    RESUME_GRACE_PERIOD, is_certificate_related, is_proxy_address,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{
@@ -17,8 +17,8 @@ use hyperverge_control_services::alerts::{
 };
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, record, states,
-    suppressions, target_observations, upgrades,
+    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, presence, record,
+    states, suppressions, target_observations, upgrades,
 };
 use hyperverge_protocol::wire;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +64,7 @@ pub(super) async fn load_snapshot(
     let pending_incidents: Vec<&Incident> =
         incidents.values().filter(|incident| pending_ids.contains(&incident.id)).collect();
     let mut snapshot = PagingSnapshot {
-        region_last_healthy_at: offline::last_success_by_region(
+        healthy_targets: offline::load_healthy_targets(
             tx,
             organisation_id,
             &pending_incidents,
@@ -85,6 +85,7 @@ pub(super) async fn load_snapshot(
         .await?,
         upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN_ALERTS).await?,
         has_history_backlog: record::has_late_results_due(tx, organisation_id, now).await?,
+        resumed_at: presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?,
         parents: load_parents(tx, organisation_id, parent_names, now).await?,
         delivery_statuses: delivery_states,
         objectives: objectives::specs_for_incidents(tx, organisation_id, &incidents).await?,
@@ -100,7 +101,23 @@ pub(super) async fn load_snapshot(
         ..PagingSnapshot::default()
     };
     load_outage_history(tx, organisation_id, &mut snapshot, now).await?;
+    load_passed_checks(tx, organisation_id, &mut snapshot, now).await?;
     Ok(snapshot)
+}
+
+/// Loads the checks that show whether new outages started together with others.
+pub(super) async fn load_passed_checks(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    snapshot: &mut PagingSnapshot,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    if let Some((ids, since)) = snapshot.passed_checks_to_load(now) {
+        snapshot.passed_checks =
+            target_observations::latest_passed_checks(tx, organisation_id, ids, since.to_micros())
+                .await?;
+    }
+    Ok(())
 }
 
 /// Adds each group's primary incident, unless it is already loaded.

@@ -2,7 +2,7 @@
 //! the read.
 
 use super::history::load_outage_history;
-use super::load::load_monitors;
+use super::load::{load_monitors, load_passed_checks};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{PagingSnapshot, QueuedNotification};
@@ -89,6 +89,7 @@ pub(super) async fn refresh_snapshot(
         load_monitors(tx, organisation_id, &incidents_by_id, &pending_monitors, false, now).await?,
     );
     snapshot.incidents.extend(incidents_by_id);
+    load_passed_checks(tx, organisation_id, snapshot, now).await?;
     load_outage_history(tx, organisation_id, snapshot, now).await
 }
 

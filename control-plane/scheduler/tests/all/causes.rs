@@ -278,9 +278,9 @@ async fn third_alert_with_same_error_collects_outages_for_a_fixed_time() {
             assert_eq!(env.notifications_since(sent_before).await, [expected]);
         }
 
-        let sql = "SELECT id FROM incident_groups WHERE cause_kind = 'region'";
-        let rows = env.begin().await.fetch_all(sql, params![]).await.unwrap();
-        assert_eq!(rows.len(), 1, "older replicas must be able to read the group");
+        let group_id = env.incident_for("c").await.group_id;
+        assert!(group_id.is_some() && env.incident_for("d").await.group_id == group_id);
+        assert_eq!(env.incident_for("pay").await.group_id, None, "it has other recipients");
     })
     .await;
 }

@@ -205,12 +205,8 @@ async fn channel_gets_recovery_once_its_own_monitors_recover() {
         );
 
         api.env.set_failing_regions(&[search], &[]).await;
-        assert_eq!(
-            api.notifications_after(TimeDelta::ZERO).await,
-            NO_NOTIFICATIONS,
-            "the others may recover too"
-        );
-        assert_eq!(api.notifications_after(2 * MINUTE).await, ["search resolved search"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["search resolved search"]);
+        assert_eq!(api.notifications_after(2 * MINUTE).await, NO_NOTIFICATIONS);
         api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
         let outbox = api.env.outbox().await;

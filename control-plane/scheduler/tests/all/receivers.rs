@@ -111,8 +111,7 @@ async fn headline_lists_only_monitors_routed_to_channel() {
         assert_eq!(api.last_message().await.headline, headline("search and 2 more"));
 
         api.env.set_failing_regions(&[search], &[]).await;
-        api.notifications_after(TimeDelta::ZERO).await;
-        assert_eq!(api.notifications_after(2 * MINUTE).await, ["lead resolved search"]);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["lead resolved search"]);
     })
     .await;
 }

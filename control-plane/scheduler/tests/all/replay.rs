@@ -121,7 +121,7 @@ impl ApiFixture {
             channels
         };
         assert_eq!(channels_for("opened"), ["late"], "the others were notified before it failed");
-        assert_eq!(channels_for("resolved"), ["hook", "late", "shop"]);
+        assert_eq!(channels_for("resolved"), ["late", "shop"], "hook's monitor recovered earlier");
         let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("late was notified (grouped with one)"), "{summary}");
         self.assert_explained_as_group_lead(primary_incident_id).await;

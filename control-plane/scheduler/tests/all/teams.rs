@@ -51,12 +51,9 @@ async fn monitor_joining_group_notifies_its_team_immediately() {
         assert!(summary.contains("hook") && !summary.contains("search"), "{summary}");
 
         api.env.set_failing_regions(&[late_monitor], &[]).await;
-        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["search resolved c"]);
         api.env.set_failing_regions(&[a, b], &[]).await;
-        assert_eq!(
-            api.notifications_after(TimeDelta::ZERO).await,
-            ["hook resolved a", "search resolved c"]
-        );
+        assert_eq!(api.notifications_after(TimeDelta::ZERO).await, ["hook resolved a"]);
         for (channel, notice) in api.env.outbox().await {
             assert_eq!(notice.labels.contains_key("team"), channel == "search");
         }

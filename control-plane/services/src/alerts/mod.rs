@@ -159,8 +159,8 @@ async fn load_context(
         incidents.values().filter(|incident| incident.resolved_at.is_none() || incident.paged);
     paging.affected_monitors =
         load_affected_monitors(tx, organisation_id, &Vec::from_iter(to_route)).await?;
-    snapshot.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
-    let needs_latest_results = snapshot.resumed_at.is_some()
+    paging.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
+    let needs_latest_results = paging.resumed_at.is_some()
         || paging.suppressions.iter().any(|suppression| has_just_ended(suppression, now));
     let monitor_ids: Vec<MonitorId> =
         open_incidents.iter().filter_map(|incident| incident.monitor_id()).collect();
@@ -211,7 +211,7 @@ async fn load_group_context(
         snapshot.paging.incidents.values().map(|incident| incident.started_at).min();
     if let Some(since) = earliest_start.filter(|_| !monitor_ids.is_empty()) {
         let since = since.to_micros();
-        snapshot.passed_checks =
+        snapshot.paging.passed_checks =
             target_observations::latest_passed_checks(tx, organisation_id, monitor_ids, since)
                 .await?;
         let members = snapshot.paging.incidents.values();

@@ -13,13 +13,14 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 fn group(primary_incident_id: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
     StoredGroup {
         id: clock::new_id(),
-        cause: Cause { kind: CauseKind::Host, value: "edge.example".into() },
+        cause: Cause::new(CauseKind::Host, "edge.example"),
         summary: "2 monitors on the host edge.example are down".into(),
         lead_incident_id: primary_incident_id,
         opened_at: at(100),
         resolved_at: None,
         paged: true,
         quiet: false,
+        started_at: None,
         newest_started_at,
         interval_ms: TimeDelta::from_mins(1),
     }
@@ -62,6 +63,7 @@ async fn group_with_same_primary_incident_and_priority_is_reopened() {
 
         groups::close(&mut tx, organisation, vec![high_priority_group.id], at(200)).await.unwrap();
         let reopened_group = StoredGroup {
+            started_at: None,
             newest_started_at: at(3),
             opened_at: at(300),
             ..group(primary_incident_id, at(3))

@@ -8,12 +8,11 @@ use super::{alerts, paging};
 use crate::limits::MAX_DURATION_MS;
 use crate::scenario::Acknowledgement;
 use crate::world::topology::Topology;
-use hyperverge_control_core::ids::{ActorId, MonitorId, SuppressionId};
+use hyperverge_control_core::ids::{ActorId, SuppressionId};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
-use hyperverge_control_core::paging::{AlertKey, AlertSnapshot, PassedCheck, link_coverage};
+use hyperverge_control_core::paging::{AlertKey, link_coverage};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::outcome::Outcome;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The number in the editor's user ID. It differs from the number of every channel.
 const EDITOR: u64 = u64::MAX;
@@ -105,33 +104,4 @@ fn link_members(
     let snapshot = alerts::load_snapshot(db, topology, &incidents, now);
     let coverage = link_coverage(&snapshot, &paging::recipient_resolver(topology, now), key);
     coverage.incidents.iter().map(|incident| uuid_to_number(incident.id)).collect()
-}
-
-/// Loads each region's latest passed check of the monitors that may join an acknowledged alert.
-pub(super) fn load_passed_checks(
-    db: &Database,
-    topology: &Topology,
-    snapshot: &AlertSnapshot,
-) -> BTreeMap<MonitorId, Vec<PassedCheck>> {
-    let latest_in_region = |monitor: usize, region: usize| {
-        let first_key = |region| (monitor, region, 0, i64::MIN, 0, 0);
-        let results = db.results.range(first_key(region)..first_key(region + 1));
-        let check = results
-            .filter_map(|(_, report)| report.as_ref()?.as_check())
-            .filter(|check| matches!(check.outcome, Outcome::Ok | Outcome::Degraded))
-            .max_by_key(|check| check.started_at)?;
-        Some(PassedCheck {
-            region: topology.regions[region].name.clone(),
-            started_at: check.started_at,
-            is_degraded: check.outcome == Outcome::Degraded,
-        })
-    };
-
-    let checks = snapshot.later_members().into_iter().filter_map(|incident| {
-        let id = incident.monitor_id()?;
-        let monitor = *topology.monitor_by_id.get(&id)?;
-        let regions = 0..topology.regions.len();
-        Some((id, regions.filter_map(|region| latest_in_region(monitor, region)).collect()))
-    });
-    checks.collect()
 }

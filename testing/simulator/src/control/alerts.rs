@@ -5,13 +5,14 @@ use super::apply::{append_to_timeline, update_incident};
 use super::database::{Database, IncidentId};
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ChannelMessage, ControlEvent, SentNotice};
-use super::{acknowledgements, paging};
+use super::paging;
 use crate::world::topology::Topology;
 use hyperverge_control_core::ids;
+use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
     AlertKey, AlertMessage, AlertSnapshot, MonitorRouting, Outbox, RecipientResolver,
-    reconcile_alerts,
+    has_just_ended, reconcile_alerts,
 };
 use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +34,8 @@ pub(super) fn reconcile(
 
     let incidents = with_related_incidents(db, incidents);
     let mut snapshot = load_snapshot(db, topology, &incidents, now);
-    snapshot.passed_checks = acknowledgements::load_passed_checks(db, topology, &snapshot);
+    let later_members = snapshot.later_members().into_iter().filter_map(Incident::monitor_id);
+    snapshot.paging.passed_checks = paging::load_passed_checks(db, topology, later_members);
     let changes = reconcile_alerts(snapshot, recipients, "https://hyperverge.example.com", now);
 
     for row in changes.sent_alerts {
@@ -144,12 +146,16 @@ pub(super) fn load_snapshot(
     now: Timestamp,
 ) -> AlertSnapshot {
     let mut snapshot = AlertSnapshot { announced_since: Some(now), ..AlertSnapshot::default() };
+    snapshot.paging.resumed_at = paging::resumed_at(db, now);
+    let needs_latest_results = snapshot.paging.resumed_at.is_some()
+        || topology.suppressions.iter().any(|suppression| has_just_ended(suppression, now));
     for (id, row) in ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?))) {
+        let should_reevaluate = needs_latest_results && row.resolved_at.is_none();
         snapshot.paging.incidents.insert(number_to_uuid(id), row.to_incident(topology, id));
         let load_facts = |monitor: usize| {
             (
                 topology.monitors[monitor].id,
-                paging::load_monitor_facts(db, topology, monitor, false, now),
+                paging::load_monitor_facts(db, topology, monitor, should_reevaluate, now),
             )
         };
         snapshot.paging.monitors.extend(paging::incident_monitor(row).map(load_facts));

@@ -84,7 +84,7 @@ pub(super) fn run_once(
     }
 
     let snapshot = paging::load_snapshot(db, topology, now);
-    let mut input = snapshot.planner_input(now);
+    let mut input = snapshot.planner_input(&paging::recipient_resolver(topology, now), now);
     input.population = paging::count_monitors_by_cause(db, topology, &snapshot, &input, now);
     let plan = BatchedPlan::new(input, topology.overload_limits.incidents_per_batch, now);
     let run = NotificationRun { snapshot, plan, planned_at: now };

@@ -10,14 +10,16 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::ids::{self, GroupId, MonitorId};
 use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::liveness;
 use hyperverge_control_core::paging::{
     AffectedMonitors, AlertDeliveryStatus, Cause, ChannelTarget, Dependency, Input, LastOutage,
-    MonitorFacts, MonitorPopulation, PagingSnapshot, ParentFacts, RECENT_WARNING_WINDOW,
-    RecipientResolver, StoredGroup, SuppressionHistory, causes_to_count, count_population,
-    is_certificate_related,
+    MonitorFacts, MonitorPopulation, PagingSnapshot, ParentFacts, PassedCheck,
+    RECENT_WARNING_WINDOW, RESUME_GRACE_PERIOD, RecipientResolver, StoredGroup, SuppressionHistory,
+    causes_to_count, count_population, is_certificate_related,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -90,13 +92,15 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
     let has_single_region_outage =
         pending_ids.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
-    PagingSnapshot {
+    let mut snapshot = PagingSnapshot {
+        passed_checks: BTreeMap::new(),
+        resumed_at: resumed_at(db, now),
         parents: parents.collect(),
         delivery_statuses: rows()
             .map(|(id, _)| (number_to_uuid(id), delivery_status(db, id)))
             .collect(),
-        region_last_healthy_at: if has_single_region_outage {
-            trust::load_fleet(db, topology).last_healthy_by_region(now)
+        healthy_targets: if has_single_region_outage {
+            trust::load_fleet(db, topology).healthy_targets_by_region(now)
         } else {
             BTreeMap::new()
         },
@@ -117,7 +121,11 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         incidents,
         monitors,
         groups,
+    };
+    if let Some((monitors, _)) = snapshot.passed_checks_to_load(now) {
+        snapshot.passed_checks = load_passed_checks(db, topology, monitors);
     }
+    snapshot
 }
 
 fn load_groups(db: &Database) -> BTreeMap<GroupId, (StoredGroup, u32)> {
@@ -379,4 +387,38 @@ pub(super) fn affected_monitors(
         (number_to_uuid(id), AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
     offline_incidents.map(to_entry).collect()
+}
+
+/// Loads each region's latest passed check of the given monitors.
+pub(super) fn load_passed_checks(
+    db: &Database,
+    topology: &Topology,
+    monitors: impl IntoIterator<Item = MonitorId>,
+) -> BTreeMap<MonitorId, Vec<PassedCheck>> {
+    let latest_in_region = |monitor: usize, region: usize| {
+        let first_key = |region| (monitor, region, 0, i64::MIN, 0, 0);
+        let results = db.results.range(first_key(region)..first_key(region + 1));
+        let check = results
+            .filter_map(|(_, report)| report.as_ref()?.as_check())
+            .filter(|check| matches!(check.outcome, Outcome::Ok | Outcome::Degraded))
+            .max_by_key(|check| check.started_at)?;
+        Some(PassedCheck {
+            region: topology.regions[region].name.clone(),
+            started_at: check.started_at,
+            is_degraded: check.outcome == Outcome::Degraded,
+        })
+    };
+
+    let checks = monitors.into_iter().filter_map(|id| {
+        let monitor = *topology.monitor_by_id.get(&id)?;
+        let regions = 0..topology.regions.len();
+        Some((id, regions.filter_map(|region| latest_in_region(monitor, region)).collect()))
+    });
+    checks.collect()
+}
+
+/// Returns when the control plane last resumed after downtime, if that was recent.
+pub(super) fn resumed_at(db: &Database, now: Timestamp) -> Option<Timestamp> {
+    let downtime = liveness::downtime_periods(&db.presence, now).pop()?;
+    liveness::resumed_at(downtime, now - RESUME_GRACE_PERIOD)
 }

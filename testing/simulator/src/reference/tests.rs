@@ -390,11 +390,12 @@ fn detects_alert_for_grouped_incident_without_quorum() {
     fixture.open_incident(1, 0);
     let group = hyperverge_control_core::paging::StoredGroup {
         id: GroupId::from_u128(1),
-        cause: Cause { kind: CauseKind::Host, value: "edge".to_owned() },
+        cause: Cause::new(CauseKind::Host, "edge"),
         summary: String::new(),
         lead_incident_id: IncidentId::from_u128(9),
         opened_at: Timestamp::UNIX_EPOCH,
         resolved_at: None,
+        started_at: None,
         newest_started_at: Timestamp::UNIX_EPOCH,
         interval_ms: TimeDelta::ZERO,
         paged: true,

@@ -1,45 +1,34 @@
 //! Verifies that a delayed group recovery doesn't make a monitor look healthy during a new outage.
 
 use hyperverge_sim::command::simulate;
-use hyperverge_sim::notifications::render_page;
 use hyperverge_sim::scenario::read;
 
 #[test]
-fn recovery_of_a_channels_only_member_says_that_it_is_down_again() {
+fn recovery_does_not_wait_for_other_channels_monitors() {
     let text = r#"
         settle = "20m"
         regions = ["eu-west"]
         channels = ["default", "shop-team"]
         monitors = [
-            { name = "site", target = "https://site-#.shared.example/", copies = 3, hosts = 3 },
-            { name = "shop", target = "https://shop.shared.example/", notify = ["shop-team"] },
+            { name = "site", target = "https://shared.example/", copies = 3 },
+            { name = "shop", target = "https://shared.example/shop", notify = ["shop-team"] },
         ]
         faults = [
             { kind = "status", at = "5m", for = "12m", monitors = ["site*"] },
-            { kind = "status", at = "5m", for = "4m", monitors = ["shop"] },
-            { kind = "status", at = "10m", for = "5m", monitors = ["shop"] },
+            { kind = "status", at = "5m", for = "3m", monitors = ["shop"] },
+            { kind = "status", at = "11m", for = "4m", monitors = ["shop"] },
         ]
     "#;
-    let mut scenario = read(text, "group-recovery").unwrap();
+    let scenario = read(text, "group-recovery").unwrap();
 
-    let mut late_recovery_count = 0;
     for seed in 1..=10 {
         let report = simulate(&scenario, seed);
-        let messages: Vec<_> = report
-            .notifications
-            .iter()
-            .filter(|message| message.channels.iter().any(|name| name == "shop-team"))
-            .collect();
-        if let [_, second, third, ..] = messages[..]
-            && (second.kind.as_str(), third.kind.as_str()) == ("opened", "resolved")
-        {
-            assert!(third.summary.contains("down again"), "seed {seed}: {}", third.summary);
-            scenario.seed = seed;
-            assert!(render_page(&scenario).contains(r#""is_down_again": true"#), "seed {seed}");
-            late_recovery_count += 1;
-        }
+        let messages = report.notifications.iter();
+        let messages = messages.filter(|message| message.channels == ["shop-team"]);
+        let recoveries = messages.filter(|message| message.kind == "resolved");
+        let minutes: Vec<i64> = recoveries.map(|message| message.at_ms / 60_000).collect();
+        assert!(matches!(minutes[..], [8 | 9, _]), "seed {seed}: {minutes:?}");
     }
-    assert!(late_recovery_count > 0, "no recovery followed the new alert");
 }
 
 /// Returns the minute in which a group of 31 monitors reports its recovery. Its shops recover in
@@ -86,4 +75,25 @@ fn recovery_of_a_large_group_waits_until_a_quorums_failure_is_decided() {
 fn failure_in_one_region_barely_delays_the_recovery_of_a_large_group() {
     let fault = r#"{ kind = "refuse", at = "13m", for = "3m", monitors = ["cart"], regions = ["us-east"] }"#;
     assert_eq!(large_group_recovery_minute("{ confirm = false, fail_after = 8 }", fault), 13);
+}
+
+#[test]
+fn recovery_of_the_first_members_does_not_repeat_an_escalation() {
+    let text = r#"
+        settle = "5m"
+        regions = ["eu-west", "us-east"]
+        channels = ["default", "manager"]
+        routes = [{ name = "all", channels = ["default"], escalate = [{ after = "2m", channels = ["manager"] }] }]
+        monitors = [
+            { name = "shop", target = "https://edge.example.com/", interval = "10s", copies = 2 },
+            { name = "cart", target = "https://edge.example.com/cart", interval = "10s" },
+        ]
+        faults = [
+            { kind = "refuse", at = "3m", for = "4m", monitors = ["shop-*"] },
+            { kind = "refuse", at = "3m30s", for = "6m", monitors = ["cart"] },
+        ]
+    "#;
+    let report = simulate(&read(text, "escalation").unwrap(), 1);
+    let messages = report.notifications.iter().filter(|message| message.channels == ["manager"]);
+    assert_eq!(messages.map(|message| message.kind.as_str()).collect::<Vec<_>>(), ["opened"]);
 }

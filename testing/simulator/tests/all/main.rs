@@ -5,9 +5,11 @@
 
 mod agent_faults;
 mod command;
+mod delayed_messages;
 mod durations;
 mod extra_checks;
 mod group_recoveries;
+mod independence;
 mod notifications;
 mod notified;
 mod pacing;

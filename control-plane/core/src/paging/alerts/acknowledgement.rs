@@ -18,7 +18,6 @@
 use super::desired::MuteState;
 use super::sent::SentAlerts;
 use super::{AlertKey, AlertSnapshot};
-use crate::correlation::{RegionState, Verdict};
 use crate::ids::{ActorId, ChannelId, IncidentId};
 use crate::incident::{Details, EventKind, Incident, IncidentState};
 use crate::notification::suppression::Suppression;
@@ -28,15 +27,6 @@ use crate::time::Timestamp;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A monitor's latest check in one region that didn't fail.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PassedCheck {
-    pub region: String,
-    pub started_at: Timestamp,
-    /// Whether the check passed with a warning.
-    pub is_degraded: bool,
-}
 
 /// An acknowledgement that a new member of an alert takes over from an earlier member.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +59,7 @@ impl InheritedAcknowledgement {
 
 impl AlertSnapshot {
     /// Returns the incidents that may be about to join an acknowledged or silenced alert.
-    /// [`Self::passed_checks`] is only needed for their monitors.
+    /// Passed checks are only needed for their monitors.
     pub fn later_members(&self) -> Vec<&Incident> {
         let incidents = || self.paging.incidents.values();
         if incidents().all(|incident| incident.state != IncidentState::Acknowledged)
@@ -110,17 +100,7 @@ impl AlertSnapshot {
             .paging
             .monitor(incident)
             .is_some_and(|monitor| monitor.spec.kind != Kind::Heartbeat);
-        let is_healthy = |name: &str| {
-            let mut regions = incident.regions.iter();
-            regions.any(|region| region.region == name && region.state == RegionState::Up.as_str())
-        };
-        let checks = incident.monitor_id().and_then(|id| self.passed_checks.get(&id));
-        !has_checks
-            || checks.into_iter().flatten().any(|check| {
-                check.started_at > since
-                    && !is_healthy(&check.region)
-                    && !(check.is_degraded && incident.verdict == Verdict::Degraded)
-            })
+        !has_checks || self.paging.pass_times(incident).any(|at| at > since)
     }
 }
 

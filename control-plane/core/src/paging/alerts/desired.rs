@@ -1,5 +1,6 @@
 //! Finds the channels that should have an alert for an incident but don't have one yet.
 
+use super::escalation::RESUME_POLL_INTERVAL;
 use super::sent::SentAlerts;
 use super::{AlertLevel, AlertMembership, AlertSnapshot, Reconciler, SeverityChange};
 use crate::correlation::{Scope, Verdict};
@@ -145,7 +146,15 @@ impl Reconciler<'_> {
                     &self.incident_at_announcement(incident),
                 )
             } else if mute_state == MuteState::Unmuted && !is_being_handled {
-                self.channels_to_notify(incident, sent_alerts)
+                let mut channels = self.channels_to_notify(incident, sent_alerts);
+                channels.retain(|channel_id| !sent_alerts.contains(incident.id, *channel_id));
+                // A channel that comes on call must not be paged for an outage that may have ended.
+                let is_outage = incident.monitor_id().is_some() && incident.finding().is_outage();
+                if is_outage && !channels.is_empty() && self.is_awaiting_results(&[incident]) {
+                    self.schedule_at(incident, self.now + RESUME_POLL_INTERVAL);
+                    continue;
+                }
+                channels
             } else {
                 continue;
             };

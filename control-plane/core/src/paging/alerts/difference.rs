@@ -2,7 +2,7 @@
 //!
 //! | Change | Message |
 //! |---|---|
-//! | All members are resolved | `resolved`, after giving the rest of the group time to recover |
+//! | All members are resolved | `resolved` (see `recovery.rs`) |
 //! | Nothing was sent yet, or a warning became an outage | `opened` |
 //! | The severity or stage increased, or an outage was confirmed | `widened` |
 //! | Members were added | `widened`, at most once a minute |

@@ -22,7 +22,7 @@ use std::ops::Range;
 pub const RESUME_GRACE_PERIOD: TimeDelta = NO_DATA_AFTER;
 /// How long all other escalations and reminders wait for a new check to confirm the failure.
 const RESUME_CONFIRMATION_WAIT: TimeDelta = TimeDelta::from_mins(1);
-const RESUME_POLL_INTERVAL: TimeDelta = TimeDelta::from_secs(2);
+pub(super) const RESUME_POLL_INTERVAL: TimeDelta = TimeDelta::from_secs(2);
 /// A channel that had a message this shortly before its shift needs no reminder at the handover.
 const HANDOVER_QUIET_PERIOD: TimeDelta = TimeDelta::from_mins(1);
 
@@ -145,7 +145,7 @@ impl<'a> Reconciler<'a> {
         let ids =
             first_incident.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused_periods = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();
-        let timer_start = announced_at(first_incident).max(since);
+        let timer_start = self.escalation_start(first_incident, route).max(since);
         let paused_periods = merge_ranges(paused_periods.cloned().collect());
 
         // If several steps became due during downtime, each channel only gets the last of them.
@@ -177,6 +177,26 @@ impl<'a> Reconciler<'a> {
                 }
             }
         }
+    }
+
+    /// Returns when the route's escalation started, given its earliest incident that still needs
+    /// attention. Members that recover don't restart the timer, which would repeat its steps.
+    fn escalation_start(&self, first_incident: &Incident, route: &Route) -> Timestamp {
+        let snapshot = self.snapshot;
+        let first_announced_at = announced_at(first_incident);
+        let group = snapshot.group_of(first_incident);
+        let members = group.and_then(|group| self.incidents_by_group.get(&group.id));
+        let recovered_members = members.into_iter().flatten().filter(|member| {
+            announced_at(member) < first_announced_at
+                && member.is_announced()
+                && member.acknowledged_at.is_none()
+                && member.details.exempt_silences == first_incident.details.exempt_silences
+                && snapshot.failure_ended_at(member) > Some(first_announced_at)
+                && route
+                    .matcher
+                    .may_match_monitor(&snapshot.paging.routing_attributes(member).labels)
+        });
+        recovered_members.map(|member| announced_at(member)).min().unwrap_or(first_announced_at)
     }
 
     /// Returns the reminder that is due for an alert, if any. `last_message_at` is when the alert
@@ -218,7 +238,7 @@ impl<'a> Reconciler<'a> {
 
     /// Returns `true` if no check has confirmed the failure since the control plane resumed or a
     /// suppression ended. The failure may have ended in the meantime.
-    fn is_awaiting_results(&self, incidents: &[&Incident]) -> bool {
+    pub(super) fn is_awaiting_results(&self, incidents: &[&Incident]) -> bool {
         let snapshot = self.snapshot;
         let failed_at = |incident: &&Incident| snapshot.paging.monitor(incident)?.failed_at;
         let lacks_fresh_check = |incident: &&Incident| {
@@ -231,10 +251,13 @@ impl<'a> Reconciler<'a> {
             incident.resolved_at.is_some()
                 || (incident.verdict != Verdict::Unknown && verdict == Some(Verdict::Unknown))
         };
-        let resumed_at = snapshot.resumed_at.filter(|at| {
+        let resumed_at = snapshot.paging.resumed_at.filter(|at| {
             self.now - *at < RESUME_CONFIRMATION_WAIT || incidents.iter().all(has_lost_data)
         });
         incidents.iter().filter_map(failed_at).max() < resumed_at
+            || incidents
+                .iter()
+                .any(|incident| snapshot.paging.awaits_reconnection(incident, self.now))
             || (!snapshot.is_frozen && incidents.iter().all(lacks_fresh_check))
     }
 

@@ -55,7 +55,7 @@ pub fn forecast(
     excluded_ids: &BTreeSet<IncidentId>,
     now: Timestamp,
 ) -> Forecast {
-    (snapshot.is_frozen, snapshot.resumed_at) = (true, None);
+    (snapshot.is_frozen, snapshot.paging.resumed_at) = (true, None);
     snapshot.outbox.values_mut().for_each(|outbox| outbox.is_pending = false);
 
     let is_relevant = |incident: &&Incident| {

@@ -52,7 +52,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use uuid::Uuid;
 
-pub use acknowledgement::{InheritedAcknowledgement, PassedCheck};
+pub use acknowledgement::InheritedAcknowledgement;
 pub use escalation::RESUME_GRACE_PERIOD;
 pub use forecast::{FORECAST_HORIZON, FollowUp, Forecast, forecast};
 pub use ownership::{LinkCoverage, link_coverage};
@@ -73,8 +73,6 @@ pub struct AlertSnapshot {
     pub reached_recipients: BTreeMap<AlertKey, BTreeSet<String>>,
     /// The monitors that are the cause of a group, keyed by name.
     pub parent_monitors: BTreeMap<String, MonitorRouting>,
-    /// The latest passed checks of the monitors in [`Self::later_members`].
-    pub passed_checks: BTreeMap<MonitorId, Vec<PassedCheck>>,
     /// The latest outages of the monitors in [`Self::recovered_monitors_without_data`].
     pub last_outages: BTreeMap<MonitorId, LastOutage>,
     /// The team editors who acknowledged an incident. Only needed if there are later members.
@@ -90,9 +88,6 @@ pub struct AlertSnapshot {
     /// The periods covered by silences and maintenance windows, keyed by monitor ID or by the ID of
     /// a directly silenced incident.
     pub suppressed_periods: BTreeMap<Uuid, Vec<Range<Timestamp>>>,
-    /// When the control plane resumed after downtime, if that was within the last
-    /// [`RESUME_GRACE_PERIOD`].
-    pub resumed_at: Option<Timestamp>,
     /// The data behind the decision to notify users of each incident (see
     /// [`PagingChanges::evidence`](super::PagingChanges)).
     pub evidence: BTreeMap<IncidentId, Value>,

@@ -1,8 +1,8 @@
 //! Decides when an alert whose incidents are all resolved gets its recovery notification.
 //!
-//! A group's recovery waits briefly for the group's other incidents, so that one message can report
-//! a full recovery. It also waits if the alert has more monitors than a message can name and some
-//! are failing again, because readers would assume that the unnamed ones are healthy.
+//! A recovery never waits for incidents that belong to other channels. It only waits if the alert
+//! has more monitors than a message can name and some are failing again, because readers would
+//! assume that the unnamed ones are healthy.
 
 use super::desired::UNSTABLE_RECHECK_DELAY;
 use super::difference::{Alert, Member};
@@ -85,12 +85,16 @@ impl<'a> Reconciler<'a> {
         // If the channel never heard of the outage, the recovery is also its first report.
         let would_mislead =
             alert.members.len() > MAX_NOTICE_MEMBERS && !alert.members.iter().all(Member::is_new);
+        if !would_mislead {
+            return TimeDelta::ZERO;
+        }
+
         // Once a quorum has failed a check, the next checks either confirm an outage or rule it out.
         let may_be_down_again = |incident: &Incident| {
             let failed_at = snapshot.paging.monitor(incident).and_then(|monitor| monitor.failed_at);
             self.is_down_again(incident) || failed_at > incident.ended_at()
         };
-        if would_mislead && incidents().any(may_be_down_again) {
+        if incidents().any(may_be_down_again) {
             return MAX_RELAPSE_WAIT;
         }
 
@@ -98,11 +102,7 @@ impl<'a> Reconciler<'a> {
             let monitor = snapshot.paging.monitor(incident);
             monitor.and_then(|monitor| monitor.failing_since) > incident.ended_at()
         });
-        let mut group_incidents = self.incidents_by_group.get(&group.id).into_iter().flatten();
-        let has_open_members = group_incidents.any(|incident| {
-            group.has_member(incident) && !snapshot.is_resolution_announced(incident)
-        });
-        if has_open_members || (would_mislead && has_unconfirmed_failure) {
+        if has_unconfirmed_failure {
             group.interval_ms.min(MAX_GROUP_RECOVERY_INTERVAL) + GROUP_RECOVERY_MARGIN
         } else {
             TimeDelta::ZERO

@@ -47,14 +47,21 @@ impl<'a> Reconciler<'a> {
 /// Returns the incident that provides the message's subject, labels and runbook.
 ///
 /// This is the alert's most severe open incident. Ties go to the incident that identifies the
-/// alert, and then to a newly added incident.
+/// alert, and then to a newly added incident. A recovery uses the latest incident of the alert's
+/// first monitor, which has several if it was paused and resumed.
 pub(super) fn primary_incident<'a>(alert: &Alert<'a>, is_resolution: bool) -> &'a Incident {
+    if is_resolution && let Some(first) = alert.members.first() {
+        let incidents = alert.members.iter().map(|member| member.incident);
+        let own = incidents.filter(|incident| incident.subject_id == first.incident.subject_id);
+        return own.max_by_key(|incident| incident.id).unwrap_or(first.incident);
+    }
+
     let rank = |member: &&Member<'a>| {
         let incident = member.incident;
         let is_new_or_worse = member.is_new() || member.raised_level.is_some();
         let state =
             (member.is_failing(), member.is_notifiable, incident.severity, incident.finding());
-        (!is_resolution).then_some(Reverse((state, incident.id == alert.key.lead, is_new_or_worse)))
+        Reverse((state, incident.id == alert.key.lead, is_new_or_worse))
     };
     alert.members.iter().min_by_key(rank).map_or(alert.lead_incident, |member| member.incident)
 }

@@ -3,10 +3,14 @@
 //!
 //! The rule counts alerts rather than incidents, so one dead host and one unrelated failure stay
 //! separate. Alerts that were already sent count towards the threshold, but are never merged.
+//!
+//! A shared error is only a guess at a common cause. It therefore applies only to monitors that have
+//! the same recipients and failed together, and a failed dependency takes precedence.
 
 use super::Planner;
 use crate::ids::IncidentId;
-use crate::paging::cause::{Cause, Cluster, failure_cause, start_sort_key, started_together};
+use crate::paging::cause::{Cause, Cluster, failed_together, failure_cause, start_sort_key};
+use crate::paging::{Candidate, ParentState};
 use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,9 +25,37 @@ struct SimilarAlerts {
     unsent: Vec<Vec<usize>>,
 }
 
+/// Returns the outages of failed dependencies and their dependants. If several dependencies fail
+/// with one error, none of them is likely to be the root cause, so they are left out.
+pub(super) fn find_dependency_outages(candidates: &[Candidate]) -> BTreeSet<IncidentId> {
+    let open_candidates = || candidates.iter().filter(|candidate| !candidate.resolved);
+    let parent_names: BTreeSet<&String> = open_candidates()
+        .flat_map(|candidate| &candidate.parents)
+        .map(|parent| &parent.name)
+        .collect();
+
+    let mut outages_by_error: BTreeMap<Cause, BTreeMap<&String, Vec<IncidentId>>> = BTreeMap::new();
+    for candidate in open_candidates() {
+        let down_parent = candidate.parents.iter().find(|parent| parent.state == ParentState::Down);
+        let dependency = match down_parent {
+            Some(parent) => &parent.name,
+            None if parent_names.contains(&candidate.name) => &candidate.name,
+            None => continue,
+        };
+        if let Some(error) = failure_cause(candidate) {
+            let outages = outages_by_error.entry(error).or_default();
+            outages.entry(dependency).or_default().push(candidate.incident_id);
+        }
+    }
+
+    outages_by_error.retain(|_, outages| outages.len() < MIN_SIMILAR_ALERTS);
+    outages_by_error.into_values().flat_map(BTreeMap::into_values).flatten().collect()
+}
+
 impl Planner<'_> {
     /// Groups the unsent alerts that share their error with enough other alerts, and returns the
-    /// indices of their incidents. Each of the `clusters` in `pool` is merged whole or not at all.
+    /// indices of their incidents. Each of the `clusters` in `pool` counts as one alert for each
+    /// of its audiences.
     pub(super) fn group_similar_alerts(
         &mut self,
         pool: &[usize],
@@ -32,7 +64,7 @@ impl Planner<'_> {
         severity: Option<Severity>,
     ) -> BTreeSet<usize> {
         let candidates = &self.input.candidates;
-        let start = |index: usize| (candidates[index].started_at, candidates[index].interval);
+        let input = self.input;
         let mut grouped_indices = BTreeSet::new();
         for (cause, SimilarAlerts { sent, mut unsent }) in
             self.alerts_by_error(pool, clusters, severity)
@@ -47,7 +79,9 @@ impl Planner<'_> {
                     continue;
                 };
                 let own_alert = unsent.swap_remove(own_position);
-                let is_concurrent = |index: &usize| started_together(start(trigger), start(*index));
+                let is_concurrent = |index: &usize| {
+                    failed_together(input, &candidates[trigger], &candidates[*index])
+                };
                 let others = sent
                     .values()
                     .chain(&unsent)
@@ -84,14 +118,24 @@ impl Planner<'_> {
         let singles =
             pool.iter().filter(|index| !clustered.contains(index)).map(std::slice::from_ref);
         let unsent_error = |index: &usize| {
-            failure_cause(&candidates[*index]).filter(|_| !candidates[*index].paged)
+            let candidate = &candidates[*index];
+            if candidate.paged || self.dependency_outages.contains(&candidate.incident_id) {
+                return None;
+            }
+            Some((failure_cause(candidate)?, *index))
         };
 
         let mut alerts: BTreeMap<Cause, SimilarAlerts> = BTreeMap::new();
         for members in clusters.iter().map(|cluster| cluster.members.as_slice()).chain(singles) {
-            let Some(cause) = members.first().and_then(unsent_error) else { continue };
-            if members.iter().all(|index| unsent_error(index).as_ref() == Some(&cause)) {
-                alerts.entry(cause).or_default().unsent.push(members.to_vec());
+            let errors: Option<Vec<(Cause, usize)>> = members.iter().map(unsent_error).collect();
+            let Some(mut errors) = errors else { continue };
+            if errors.iter().any(|(cause, _)| cause.value != errors[0].0.value) {
+                continue;
+            }
+            errors.sort_by_key(|(cause, _)| cause.audience);
+            for alert in errors.chunk_by(|(a, _), (b, _)| a == b) {
+                let indices = alert.iter().map(|(_, index)| *index).collect();
+                alerts.entry(alert[0].0.clone()).or_default().unsent.push(indices);
             }
         }
         // Ongoing alerts say nothing about outages that have already ended.

@@ -11,7 +11,7 @@ use super::{
     Candidate, DismissedNotifications, Group, GroupRef, Input, Plan, PlannedAnnouncement,
     SuppressedNotifications, SuppressionReason,
 };
-use crate::ids::GroupId;
+use crate::ids::{GroupId, IncidentId};
 use crate::notification::NoticeKind;
 use crate::paging::stored_reason::StoredReason;
 use crate::time::Timestamp;
@@ -25,6 +25,8 @@ pub(super) struct Planner<'a> {
     groups: BTreeMap<GroupId, &'a Group>,
     /// IDs of the groups that gain a still-failing incident in this plan.
     extended_groups: BTreeSet<GroupId>,
+    /// The outages that aren't grouped by their error, because a failed dependency explains them.
+    dependency_outages: BTreeSet<IncidentId>,
     plan: Plan,
 }
 
@@ -51,6 +53,7 @@ impl<'a> Planner<'a> {
             steps,
             groups,
             extended_groups: BTreeSet::new(),
+            dependency_outages: last_resort::find_dependency_outages(candidates),
             plan: Plan::default(),
         }
     }

@@ -3,7 +3,9 @@
 
 use super::Planner;
 use crate::correlation::Verdict;
-use crate::paging::cause::{self, CauseKind, find_clusters, started_together};
+use crate::paging::cause::{
+    self, CauseKind, Cluster, find_clusters, is_new_problem, started_together,
+};
 use crate::paging::late::next_discovery_check;
 use crate::paging::stage::NotificationStep;
 use crate::paging::stored_reason::StoredReason;
@@ -122,12 +124,13 @@ impl<'a> Planner<'a> {
         } else {
             self.group_similar_alerts(pool, &clusters, due_indices, severity)
         };
-        for cluster in clusters {
-            let needs_alert =
-                |member| due_indices.contains(member) && !grouped_indices.contains(member);
-            if cluster.members.iter().any(needs_alert) {
-                grouped_indices.extend(cluster.members.iter().copied());
-                self.create_group(&cluster.cause, &cluster.members, low_priority);
+        for Cluster { cause, mut members } in clusters {
+            let size = members.len();
+            members.retain(|member| !grouped_indices.contains(member));
+            let is_too_small = members.len() < size.min(cause.min_group_size());
+            if !is_too_small && members.iter().any(|member| due_indices.contains(member)) {
+                grouped_indices.extend(&members);
+                self.create_group(&cause, &members, low_priority);
             }
         }
 
@@ -160,12 +163,24 @@ impl<'a> Planner<'a> {
                 && causes.contains(&group.cause)
                 && (group.unresolved_count > 0 || candidate.resolved)
                 && !self.is_dependency_group(group)
+                && !self.is_ruled_out(group, candidate)
                 && (group.cause.kind == CauseKind::Upgrade
                     || (group.cause.kind == CauseKind::Certificate
                         && candidate.is_certificate_warning())
                     || started_together(start, (group.latest_started_at, group.interval)))
         });
         groups.min_by_key(|group| group.cause.kind == CauseKind::Failure)
+    }
+
+    /// Returns `true` if the group's cause is only a guess, and there is evidence that the candidate
+    /// has another cause.
+    fn is_ruled_out(&self, group: &Group, candidate: &Candidate) -> bool {
+        let kind = group.cause.kind;
+        if kind == CauseKind::Failure && self.dependency_outages.contains(&candidate.incident_id) {
+            return true;
+        }
+        let started_at = group.started_at.unwrap_or(group.latest_started_at);
+        kind.is_guess() && is_new_problem(self.input, candidate, started_at)
     }
 
     /// Returns `true` if the group consists of one failing monitor and the monitors that depend on

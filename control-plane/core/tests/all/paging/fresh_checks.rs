@@ -147,7 +147,7 @@ fn edit_after_the_recovery_causes_no_alert() {
             monitors: [(MonitorId::nil(), monitor)].into(),
             ..PagingSnapshot::default()
         };
-        snapshot.planner_input(NOW).candidates.remove(0).decision
+        snapshot.planner_input(&Default::default(), NOW).candidates.remove(0).decision
     };
     assert_eq!(decide(11_900), AlertDecision::Suppress(StoredReason::ResolvedEarly));
     assert_eq!(decide(60_000), AlertDecision::Send, "the edit came during the outage");
@@ -176,7 +176,9 @@ fn suppressed_alert_is_dropped_once_its_incident_is_settling() {
             monitors: [(MonitorId::nil(), monitor)].into(),
             ..PagingSnapshot::default()
         };
-        !plan_candidates(snapshot.planner_input(NOW).candidates).dismissals.is_empty()
+        !plan_candidates(snapshot.planner_input(&Default::default(), NOW).candidates)
+            .dismissals
+            .is_empty()
     };
 
     let ended = SuppressionPhase::Ended(NOW - ms(6_000));

@@ -1,0 +1,124 @@
+//! Verifies that a message describes the present, even after a pause, a restart or another delay.
+
+use hyperverge_control_core::notification::{Notice, NoticeKind};
+use hyperverge_sim::scenario::read;
+use hyperverge_sim::world::{Options, World};
+
+/// Returns the messages about monitors that `channel` receives.
+fn messages(text: &str, channel: &str, seed: u64) -> Vec<Notice> {
+    let scenario = read(text, "delayed").unwrap();
+    let mut world = World::new(&scenario, Options { seed, alerting_enabled: true });
+    world.run();
+    let received = world.messages.into_iter().map(|(_, message)| message);
+    received
+        .filter(|message| scenario.channels[message.channel] == channel)
+        .map(|message| *message.notice)
+        .filter(|notice| notice.subject.kind == "monitor")
+        .collect()
+}
+
+fn summaries(notices: &[Notice]) -> Vec<&str> {
+    notices.iter().map(|notice| notice.summary.as_str()).collect()
+}
+
+#[test]
+fn monitor_that_was_paused_in_a_group_still_announces_its_recovery() {
+    let text = r#"
+        regions = ["eu-west", "us-east"]
+        monitors = [{ name = "page", target = "https://edge.example/", interval = "10s", copies = 2 }]
+        faults = [{ kind = "status", at = "3m", for = "4m" , monitors = ["*"] }]
+        changes = [
+            { at = "210s", monitors = ["page-1"], set = { enabled = false } },
+            { at = "215s", monitors = ["page-1"], set = { enabled = true } },
+        ]
+    "#;
+    for seed in 1..=6 {
+        let last = messages(text, "default", seed).pop().unwrap();
+        assert!(last.end.is_some_and(|end| end.is_recovery()), "seed {seed}: {}", last.summary);
+    }
+}
+
+#[test]
+fn handover_during_downtime_only_pages_if_the_outage_continues() {
+    for (duration, should_page) in [("4m", false), ("12m", true)] {
+        let text = format!(
+            r#"
+            regions = ["eu-west", "us-east"]
+            channels = ["default", "outgoing", "incoming"]
+            monitors = [{{ name = "shop", target = "https://shop.example/" }}]
+            routes = [{{ name = "on-call", channels = ["default"], rotation = {{ channels = ["outgoing", "incoming"], every = "1d", starts = "2025-12-31T00:06:00Z", time_zone = "UTC" }} }}]
+            faults = [
+                {{ kind = "status", at = "3m", for = "{duration}", monitors = ["shop"] }},
+                {{ kind = "control_crash", at = "5m", for = "5m" }},
+            ]"#
+        );
+        for seed in 1..=3 {
+            let received = messages(&text, "incoming", seed);
+            assert_eq!(!received.is_empty(), should_page, "{seed}: {:?}", summaries(&received));
+        }
+    }
+}
+
+#[test]
+fn warning_ends_when_a_region_is_healthy_rather_than_when_an_outage_within_it_ended() {
+    let text = r#"
+        regions = ["eu-west", "us-east"]
+        monitors = [{ name = "shop", target = "https://shop.example/", warn = { latency = "500ms" } }]
+        faults = [
+            { kind = "slow", latency = "1s", at = "3m", for = "4m", monitors = ["shop"] },
+            { kind = "status", at = "7m", for = "2m", monitors = ["shop"] },
+            { kind = "slow", latency = "1s", at = "9m", for = "6m", monitors = ["shop"] },
+        ]
+    "#;
+    for seed in 1..=3 {
+        let last = messages(text, "default", seed).pop().unwrap();
+        let ended_at = last.recovered_at.or(last.resolved_at).unwrap();
+        let minutes = (ended_at - last.started_at).as_secs() / 60;
+        assert!(minutes >= 10, "seed {seed}: {}", last.summary);
+    }
+}
+
+#[test]
+fn region_that_returns_with_a_failure_does_not_report_missing_data() {
+    for absence in 460..=480 {
+        let text = format!(
+            r#"
+            regions = ["eu-west"]
+            monitors = [{{ name = "shop", target = "https://shop.example/" }}]
+            faults = [
+                {{ kind = "agent_crash", at = "3m", for = "{absence}s" }},
+                {{ kind = "status", at = "5m", for = "12m", monitors = ["shop"] }},
+            ]"#
+        );
+        let received = messages(&text, "default", 1);
+        let verdicts: Vec<&str> = received.iter().map(|notice| notice.verdict.as_str()).collect();
+        assert!(!verdicts.contains(&"unknown"), "{absence} s: {:?}", summaries(&received));
+        assert_eq!(received[0].kind, NoticeKind::Opened);
+    }
+}
+
+#[test]
+fn messages_after_a_restart_wait_for_a_reconnecting_region() {
+    // One outage starts while the control plane is down, and the other ends.
+    let text = r#"
+        regions = ["eu-west", "us-east", "ap-south"]
+        monitors = [
+            { name = "shop", target = "https://shop.example/" },
+            { name = "blog", target = "https://blog.example/" },
+        ]
+        faults = [
+            { kind = "status", at = "3m", for = "4m", monitors = ["shop"] },
+            { kind = "refuse", at = "7m", for = "8m", monitors = ["blog"] },
+            { kind = "control_crash", at = "5m", for = "6m" },
+            { kind = "partition", at = "5m", for = "6m10s", regions = ["ap-south"] },
+        ]
+    "#;
+    for seed in 1..=8 {
+        let received = messages(text, "default", seed);
+        assert_eq!(received.len(), 4, "seed {seed}: {:?}", summaries(&received));
+        for notice in received {
+            let lacks_data = notice.regions.iter().any(|region| region.state == "unknown");
+            assert!(!lacks_data && !notice.summary.contains("no data"), "{seed}: {notice:#?}");
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Verifies that a guess about a common cause merges messages, but never responsibility.
+
+use hyperverge_sim::campaign::{self, Mode};
+use hyperverge_sim::command::simulate;
+use hyperverge_sim::independence::simulate_pair;
+use hyperverge_sim::report::NotificationRecord;
+use hyperverge_sim::scenario::{Scenario, read};
+
+/// Returns the scenario with one, two and three regions, and with each kind of error in place of
+/// `KIND`.
+fn variants(text: &str) -> Vec<Scenario> {
+    let regions = ["eu-west", "us-east", "ap-south"];
+    let mut scenarios = Vec::new();
+    for count in 1..=regions.len() {
+        for kind in ["status", "refuse", "hang"] {
+            let regions = &regions[..count];
+            let text =
+                format!("settle = '5m'\nregions = {regions:?}\n{}", text.replace("KIND", kind));
+            scenarios.push(read(&text, &format!("{kind} in {count} regions")).unwrap());
+        }
+    }
+    scenarios
+}
+
+fn assert_independent(text: &str) {
+    for scenario in variants(text) {
+        let report = simulate_pair(&scenario, 1);
+        assert!(report.ok, "{}: {:#?}", scenario.name, report.violations);
+    }
+}
+
+fn alerts(scenario: &Scenario) -> Vec<NotificationRecord> {
+    let mut notifications = simulate(scenario, 1).notifications;
+    notifications.retain(|message| message.kind == "opened");
+    notifications
+}
+
+#[test]
+fn generated_neighbours_do_not_change_alerts() {
+    let summary = campaign::run(Mode::Independent, 1, 24);
+    assert!(summary.failed_seeds.is_empty(), "{summary}");
+    assert!(summary.groups > 0 && summary.acknowledgements > 0, "{summary}");
+}
+
+#[test]
+fn another_teams_acknowledgement_and_longer_outage_change_nothing() {
+    assert_independent(
+        r#"
+        channels = ["default", "shop", "manager", "neighbour"]
+        routes = [{ name = "shop", match = { labels = { team = "shop" } }, channels = ["shop"], escalate = [{ after = "2m", channels = ["manager"] }] }]
+        monitors = [
+            { name = "shop", target = "https://shop.example/", labels = { team = "shop" } },
+            { name = "docs", target = "https://docs.example/" },
+            { name = "neighbour", target = "https://neighbour-#.example/", copies = 6, hosts = 6, notify = ["neighbour"] },
+        ]
+        faults = [
+            { kind = "KIND", at = "210s", for = "5m", monitors = ["shop"] },
+            { kind = "KIND", at = "3m", for = "10m", monitors = ["neighbour*"] },
+        ]
+        acknowledgements = [{ at = "310s", channel = "neighbour", whole_group = true }]
+        "#,
+    );
+}
+
+#[test]
+fn monitor_that_outlasted_a_group_pages_the_same_channel_again() {
+    assert_independent(
+        r#"
+        monitors = [
+            { name = "payments", target = "https://payments.example/", interval = "10s" },
+            { name = "docs", target = "https://docs.example/", interval = "10s" },
+            { name = "neighbour", target = "https://neighbour-#.example/", interval = "10s", copies = 6, hosts = 6 },
+        ]
+        faults = [
+            { kind = "KIND", at = "215s", for = "3m", monitors = ["payments"] },
+            { kind = "KIND", at = "3m", for = "2m", monitors = ["neighbour*"] },
+        ]
+        "#,
+    );
+}
+
+#[test]
+fn another_teams_large_outage_does_not_delay_the_confirmation() {
+    assert_independent(
+        r#"
+        channels = ["default", "neighbour"]
+        monitors = [
+            { name = "shop", target = "https://shop.example/" },
+            { name = "docs", target = "https://docs.example/" },
+            { name = "neighbour", target = "https://neighbour-#.example/", address = "10.#.0.1", copies = 40, hosts = 40, notify = ["neighbour"] },
+        ]
+        faults = [
+            { kind = "KIND", at = "4m", for = "3m", monitors = ["shop"] },
+            { kind = "KIND", at = "3m", for = "5m", monitors = ["neighbour*"] },
+        ]
+        "#,
+    );
+}
+
+#[test]
+fn forty_hosts_send_each_team_at_most_three_alerts() {
+    let text = r#"
+        channels = ["default", "shop", "billing"]
+        monitors = [
+            { name = "shop", target = "https://site-#.example/", address = "10.#.0.1", copies = 40, hosts = 40, notify = ["shop"] },
+            { name = "billing", target = "https://site-#.example/", address = "10.#.0.1", copies = 4, hosts = 4, notify = ["billing"] },
+            { name = "docs", target = "https://docs.example/" },
+        ]
+        faults = [{ kind = "KIND", at = "3m", for = "4m", monitors = ["shop*", "billing*"] }]
+    "#;
+    for scenario in variants(text) {
+        let alerts = alerts(&scenario);
+        for team in ["shop", "billing"] {
+            let own = alerts.iter().filter(|alert| alert.channels.iter().any(|name| name == team));
+            assert!((1..=3).contains(&own.count()), "{}, {team}: {alerts:#?}", scenario.name);
+        }
+    }
+}
+
+#[test]
+fn failed_dependency_is_named_although_others_have_the_same_error() {
+    let text = r#"
+        monitors = [
+            { name = "database", target = "https://database.example/", interval = "5s", timeout = "2s" },
+            { name = "service", target = "https://service-#.example/", interval = "5s", timeout = "2s", copies = 4, hosts = 4, depends_on = ["database"] },
+            { name = "site", target = "https://site-#.example/", interval = "5s", timeout = "2s", copies = 5, hosts = 5 },
+        ]
+        faults = [{ kind = "status", at = "3m", for = "1m", monitors = ["*"] }]
+    "#;
+    for scenario in variants(text).iter().step_by(3) {
+        let alerts = alerts(scenario);
+        let names_dependency =
+            |alert: &NotificationRecord| alert.summary.starts_with("database is down, affecting");
+        assert!(alerts.iter().any(names_dependency), "{}: {alerts:#?}", scenario.name);
+    }
+}
