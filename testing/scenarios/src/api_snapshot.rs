@@ -132,6 +132,10 @@ pub async fn find_differences(
             }
             Ok(response) if path == "readiness" => {
                 let mut expected = key_items_by_id(recorded)?;
+                // The recorded agents are older than the upgraded control plane.
+                if let Some(item) = expected["items"].get_mut("agent_versions") {
+                    *item = json!({ "id": item["id"], "ready": false });
+                }
                 if has_dead_channel {
                     expect_unready_channel_item(&mut expected);
                 }
@@ -219,6 +223,8 @@ fn volatile_fields(path: &str) -> &'static [&'static str] {
         Some("lanes") => &["spans", "to"],
         // An overdue escalation step is reported as due now.
         Some("follow-ups") => &["at"],
+        // Agents become outdated when the control plane is upgraded.
+        _ if path.starts_with("agents") => &["outdated"],
         // A repeating window starts and ends as time passes.
         _ if path.starts_with("maintenance-windows") => &["next_starts_at", "state"],
         _ if path.starts_with("objectives") => &["state"],

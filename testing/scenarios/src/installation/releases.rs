@@ -17,7 +17,7 @@ pub struct Release {
 
 impl Release {
     /// Returns all releases, oldest first.
-    pub fn all() -> Result<Vec<Self>> {
+    fn all() -> Result<Vec<Self>> {
         RELEASES_TABLE.lines().filter(|line| !line.starts_with('#')).map(Self::parse).collect()
     }
 

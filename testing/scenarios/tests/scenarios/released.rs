@@ -34,109 +34,68 @@ const RESTORED_PATHS: [&str; 6] =
 const PASSPHRASE: (&str, &str) = ("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse battery staple");
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_1_on_sqlite() -> Result<()> {
-    check_upgrade(1, "sqlite.tar.gz").await
-}
+/// Defines a module with the tests of one storage format.
+macro_rules! format_tests {
+    ($module:ident, $format:literal) => {
+        mod $module {
+            use super::*;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_1_on_postgres() -> Result<()> {
-    check_upgrade(1, "postgres.tar.gz").await
-}
+            #[tokio::test(flavor = "multi_thread")]
+            async fn upgrades_on_sqlite() -> Result<()> {
+                check_upgrade($format, "sqlite.tar.gz").await
+            }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_2_on_sqlite() -> Result<()> {
-    check_upgrade(2, "sqlite.tar.gz").await
-}
+            #[tokio::test(flavor = "multi_thread")]
+            async fn upgrades_on_postgres() -> Result<()> {
+                check_upgrade($format, "postgres.tar.gz").await
+            }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_2_on_postgres() -> Result<()> {
-    check_upgrade(2, "postgres.tar.gz").await
-}
+            #[tokio::test(flavor = "multi_thread")]
+            async fn restores_on_sqlite() -> Result<()> {
+                check_restore($format, "sqlite.tar.gz").await
+            }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_3_on_sqlite() -> Result<()> {
-    check_upgrade(3, "sqlite.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_3_on_postgres() -> Result<()> {
-    check_upgrade(3, "postgres.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_4_on_sqlite() -> Result<()> {
-    check_upgrade(4, "sqlite.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_4_on_postgres() -> Result<()> {
-    check_upgrade(4, "postgres.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_5_on_sqlite() -> Result<()> {
-    check_upgrade(5, "sqlite.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_5_on_postgres() -> Result<()> {
-    check_upgrade(5, "postgres.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_6_on_sqlite() -> Result<()> {
-    check_upgrade(6, "sqlite.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrades_format_6_on_postgres() -> Result<()> {
-    check_upgrade(6, "postgres.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn restores_backup_of_each_format_on_sqlite() -> Result<()> {
-    check_restores("sqlite.tar.gz").await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn restores_backup_of_each_format_on_postgres() -> Result<()> {
-    check_restores("postgres.tar.gz").await
-}
-
-/// Backs up each recorded installation, deletes its files, and restores them. `backup` doesn't
-/// migrate, so the backup has the release's schema.
-async fn check_restores(archive: &str) -> Result<()> {
-    for release in Release::all()? {
-        let (mut testbed, mut recording) = installation::open(&release.dir.join(archive)).await?;
-        let backup = tempfile::NamedTempFile::new()?;
-        let backup = backup.path().to_str().context("the path is not UTF-8")?;
-        testbed
-            .control_plane
-            .run_command(&["backup", "--overwrite", backup], &[PASSPHRASE])
-            .await?;
-
-        let database = testbed.control_plane.database_path();
-        std::fs::remove_dir_all(database.with_file_name("keys"))?;
-        if database.exists() {
-            std::fs::remove_file(&database)?;
+            #[tokio::test(flavor = "multi_thread")]
+            async fn restores_on_postgres() -> Result<()> {
+                check_restore($format, "postgres.tar.gz").await
+            }
         }
-        testbed.control_plane.run_command(&["restore", "--replace", backup], &[PASSPHRASE]).await?;
+    };
+}
 
-        testbed.control_plane.set_roles(Some(API_ROLE));
-        testbed.control_plane.start().await?;
-        recording
-            .responses
-            .retain(|path, _| RESTORED_PATHS.iter().any(|prefix| path.starts_with(prefix)));
-        compare_responses(&testbed, &recording)
-            .await
-            .with_context(|| format!("format {}", release.format))?;
-        // This only works if the restored keys decrypt the channel's signing secret.
-        retarget_to_test_servers(&testbed, &testbed.find_id("monitors", RECOVERED_MONITOR).await?)
-            .await?;
-        testbed.finish().await?;
+format_tests!(format_1, 1);
+format_tests!(format_2, 2);
+format_tests!(format_3, 3);
+format_tests!(format_4, 4);
+format_tests!(format_5, 5);
+format_tests!(format_6, 6);
+
+/// Backs up a recorded installation, deletes its files, and restores them. `backup` doesn't
+/// migrate, so the backup has the release's schema.
+async fn check_restore(format: u8, archive: &str) -> Result<()> {
+    let archive = Release::for_format(format)?.dir.join(archive);
+    let (mut testbed, mut recording) = installation::open(&archive).await?;
+    let backup = tempfile::NamedTempFile::new()?;
+    let backup = backup.path().to_str().context("the path is not UTF-8")?;
+    testbed.control_plane.run_command(&["backup", "--overwrite", backup], &[PASSPHRASE]).await?;
+
+    let database = testbed.control_plane.database_path();
+    std::fs::remove_dir_all(database.with_file_name("keys"))?;
+    if database.exists() {
+        std::fs::remove_file(&database)?;
     }
-    Ok(())
+    testbed.control_plane.run_command(&["restore", "--replace", backup], &[PASSPHRASE]).await?;
+
+    testbed.control_plane.set_roles(Some(API_ROLE));
+    testbed.control_plane.start().await?;
+    recording
+        .responses
+        .retain(|path, _| RESTORED_PATHS.iter().any(|prefix| path.starts_with(prefix)));
+    compare_responses(&testbed, &recording).await?;
+    // This only works if the restored keys decrypt the channel's signing secret.
+    retarget_to_test_servers(&testbed, &testbed.find_id("monitors", RECOVERED_MONITOR).await?)
+        .await?;
+    testbed.finish().await
 }
 
 async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
