@@ -143,6 +143,12 @@ mod tests {
     use axum::response::IntoResponse;
     use futures_util::stream::{self, StreamExt};
 
+    #[tokio::test]
+    async fn byte_order_mark_is_removed() {
+        let request = Request::new(Body::from("\u{feff}{}"));
+        assert_eq!(read(request, 100, |_| Ok(())).await.ok(), Some(Bytes::from("{}")));
+    }
+
     #[tokio::test(start_paused = true)]
     async fn stalled_body_returns_408_and_aborted_body_400() {
         let first_chunk = || stream::iter([Ok::<_, std::io::Error>("{")]);
