@@ -43,6 +43,7 @@ jobs:
           - kubernetes
           - logins
           - notifications
+          - pacing
           - packet-loss
           - pairs
           - partial
@@ -61,7 +62,7 @@ jobs:
         # `release-format` selects a release from testing/scenarios/released/releases.txt.
         include:
           - { name: fallback, release-format: 6 }
-          - { name: pacing, release-format: 6 }
+          - { name: minimum-version, release-format: 6 }
           - { name: rolling-upgrade, release-format: 6 }
           - { name: restore, release-format: 6 }
     runs-on: ubuntu-24.04

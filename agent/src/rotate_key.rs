@@ -12,7 +12,7 @@ use crate::{clock, identity};
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use hyperverge_protocol::envelope::{self, Purpose};
-use hyperverge_protocol::wire::{NextKey, RefusalCode, StandingRequest, agent_frame::Body};
+use hyperverge_protocol::wire::{NextKey, StandingRequest, agent_frame::Body};
 use prost::Message;
 use std::os::unix::fs::MetadataExt;
 
@@ -33,12 +33,6 @@ pub async fn rotate_key(config: &Config) -> anyhow::Result<AgentKey> {
         let link = connector.connect(routes.attempts(clock::boot_ms()), None).await;
         match send_request(link.context("cannot reach the control plane")?, body).await? {
             Ok(_) => Ok(()),
-            Err(rejection) if rejection.code() == RefusalCode::Malformed => {
-                bail!(
-                    "this version of the control plane does not support agent key rotation; \
-                     upgrade it first"
-                )
-            }
             Err(rejection) => bail!(describe_rejection(rejection.code(), &rejection.message)),
         }
     };

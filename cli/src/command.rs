@@ -227,7 +227,7 @@ impl Arguments {
         let result = match &self.watched {
             Some(matches) => {
                 let refresh = async || Command::from_arg_matches(matches)?.run().await.map(drop);
-                watch::repeat(matches, refresh).await.map(|()| ExitCode::SUCCESS)
+                watch::repeat(refresh).await.map(|()| ExitCode::SUCCESS)
             }
             None => self.command.run().await,
         };

@@ -188,7 +188,9 @@ fn exit_code_for(error: &ClientError) -> u8 {
     match error {
         ClientError::NotSignedIn | ClientError::ControlPlaneMismatch { .. } => 3,
         ClientError::Unreachable { .. } | ClientError::IncompleteResponse => 6,
-        ClientError::TokenStorage { .. } | ClientError::UnexpectedResponse { .. } => 1,
+        ClientError::TokenStorage { .. }
+        | ClientError::UnexpectedResponse { .. }
+        | ClientError::UnsupportedVersion(_) => 1,
         ClientError::Problem { status, .. } => match *status {
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => 3,
             StatusCode::NOT_FOUND => 4,

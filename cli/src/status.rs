@@ -39,11 +39,7 @@ struct RawCounts {
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     let labels = LabelFilter::parse(&options.label)?;
-    let dashboard: Value = match client.get("board/page?limit=1").await {
-        Ok(page) => page,
-        // Older control planes only have the unpaginated endpoint.
-        Err(_) => client.get("board").await?,
-    };
+    let dashboard: Value = client.get("board/page?limit=1").await?;
     let RawCounts { mut counts, behind_seconds } = decode_response(&dashboard)?;
     if !labels.is_empty() {
         let monitors: Vec<Monitor> =
@@ -53,24 +49,23 @@ pub(crate) async fn run(options: Options) -> Result<()> {
 
     let collapse = options.output.is_table() && !options.expand;
     let filters = [("state", Some("unresolved".to_owned())), labels.query_parameter()];
-    let (incidents, is_collapsed) =
+    let incidents =
         causes::fetch(&client, &with_query("incidents", filters), MAX_ROWS, collapse).await?;
-    // Ignore errors, because older control planes don't have the coverage endpoint.
-    let coverage: Option<ChannelCoverage> = client.get("channels/coverage").await.ok();
+    let coverage: ChannelCoverage = client.get("channels/coverage").await?;
 
     let document = json!({
         "counts": counts, "incidents": incidents.items, "coverage": coverage,
         "behind_seconds": behind_seconds,
     });
     if !options.output.print_if_structured(&document) {
-        print_status(&decode_response(&counts)?, &causes::to_rows(&incidents.items, is_collapsed)?);
+        print_status(&decode_response(&counts)?, &causes::to_rows(&incidents.items, collapse)?);
         if let Some(seconds) = behind_seconds {
             let delay = format_elapsed(TimeDelta::from_secs(seconds));
             print::line(&format!(
                 "Warning: results are delayed by {delay}, so this may be out of date."
             ));
         }
-        if let Some(warning) = coverage.and_then(|coverage| coverage.warning) {
+        if let Some(warning) = coverage.warning {
             print::line(&format!("Warning: {warning}"));
         }
     }

@@ -32,17 +32,12 @@ pub(crate) fn is_requested(matches: &ArgMatches) -> bool {
 }
 
 /// Runs `command` repeatedly. This continues while the control plane restarts.
-pub(crate) async fn repeat(
-    matches: &ArgMatches,
-    mut command: impl AsyncFnMut() -> Result<()>,
-) -> Result<()> {
+pub(crate) async fn repeat(mut command: impl AsyncFnMut() -> Result<()>) -> Result<()> {
     contexts::pin();
     let is_terminal = std::io::stdout().is_terminal();
-    // As in released versions, a piped `status` prints the escape sequence, and stops at any error.
-    let is_piped_status = !is_terminal && matches.subcommand_name() == Some("status");
     let mut has_succeeded = false;
     while !print::is_closed() {
-        if is_terminal || is_piped_status {
+        if is_terminal {
             print::clear_before_next_output();
         }
 
@@ -53,7 +48,7 @@ pub(crate) async fn repeat(
                 has_succeeded = true;
                 pause = pause.max(PAUSE_FACTOR * started_at.elapsed());
             }
-            Err(error) if has_succeeded && !is_piped_status && is_transient(&error) => {
+            Err(error) if has_succeeded && is_transient(&error) => {
                 let report = if is_terminal { print::line } else { print::stderr_line };
                 report(&format!("Retrying: {error}"));
             }

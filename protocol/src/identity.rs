@@ -42,11 +42,6 @@ impl Fingerprint {
         Self(Sha256::digest(key.as_bytes()).into())
     }
 
-    #[deprecated(note = "renamed to `from_key`")]
-    pub fn of(key: &VerifyingKey) -> Self {
-        Self::from_key(key)
-    }
-
     /// Creates a fingerprint from its 32 raw bytes.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, IdentityError> {
         bytes.try_into().map(Self).map_err(|_| IdentityError::Fingerprint)
@@ -117,10 +112,6 @@ pub fn from_spki(spki: &[u8]) -> Result<VerifyingKey, IdentityError> {
 pub fn fingerprint(key: &SigningKey) -> Fingerprint {
     Fingerprint::from_key(&key.verifying_key())
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MAX_KEYS_PER_KIND as KEYS_OF_A_KIND;
 
 #[cfg(test)]
 mod tests {

@@ -43,6 +43,7 @@ pub mod settings;
 pub mod sigv4;
 pub mod token;
 pub mod trace_context;
+pub mod version;
 pub mod webhook_signature;
 
 /// Protobuf messages exchanged by agents and the control plane, generated from `proto/link.proto`.
@@ -54,23 +55,3 @@ pub mod wire {
 pub const ALPN: &[u8] = b"hyperverge/1";
 /// Path of the WebSocket endpoint for agents, relative to `public_url`.
 pub const LINK_PATH: &str = "/link";
-
-/// Advertised by agents that accept [`wire::Addresses`] updates.
-pub const ADDRESSES_CAPABILITY: &str = "addresses:1";
-/// Capability advertised by control planes that respond to an agent's [`wire::Leaving`] message.
-pub const LEAVING_CAPABILITY: &str = "leaving:1";
-/// Advertised by control planes that accept [`wire::TrustedKeys`].
-pub const KEYS_CAPABILITY: &str = "keys:1";
-/// Advertised by agents that can run confirmation checks ([`wire::BurstOrder`]).
-pub const BURST_CAPABILITY: &str = "burst:1";
-/// Advertised by agents that honour `first_due_ms` in a [`wire::Assignment`].
-pub const FIRST_CHECK_CAPABILITY: &str = "first-check:1";
-/// Advertised by agents that support test runs of unsaved monitors ([`wire::TrialOrder`]).
-pub const TRIAL_CAPABILITY: &str = "trial:1";
-/// Advertised by agents that can run a traceroute ([`wire::TraceOrder`]).
-pub const TRACE_CAPABILITY: &str = "trace:1";
-/// Capability advertised by agents that redact a secret even if truncation leaves only part of it.
-pub const REDACTION_CAPABILITY: &str = "redaction:1";
-/// Advertised by agents that accept a [`wire::FallbackPlan`], and by control planes that accept a
-/// [`wire::FallbackReport`].
-pub const FALLBACK_CAPABILITY: &str = "fallback:1";

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 pub use crate::legacy::node_of;
 pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
-pub use headers::{AnswerHeader, ResponseHeader};
+pub use headers::ResponseHeader;
 pub use measurements::Measurements;
 pub use node::with_node;
 pub use steps::StepResult;
@@ -255,10 +255,5 @@ impl Observation {
             details: None,
             preview: None,
         }
-    }
-
-    #[deprecated(note = "renamed to `new`")]
-    pub fn bare(outcome: Outcome, reason: Option<Reason>, message: impl Into<String>) -> Self {
-        Self::new(outcome, reason, message)
     }
 }

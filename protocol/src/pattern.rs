@@ -168,10 +168,6 @@ fn map_build_error(error: &dyn std::error::Error, too_large: bool) -> PatternErr
     PatternError::Syntax(message.unwrap_or(&text).to_owned())
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::PatternError as PatternRule;
-
 #[cfg(test)]
 mod tests {
     use super::*;

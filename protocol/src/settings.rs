@@ -285,10 +285,6 @@ fn parse_as_type_of(default: &Value, text: &str) -> Result<Value, &'static str> 
     })
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::{AGENT_ENV_PREFIX as ENV_OWN_AGENT, merge_layers as lay};
-
 /// Splits an address setting, such as `server.listen`, into its host and port.
 pub fn split_host_port(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;

@@ -156,10 +156,6 @@ pub fn key_fingerprint(hex_key: &str) -> Option<Fingerprint> {
     identity::public_key(&raw).ok().map(|key| Fingerprint::from_key(&key))
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MAX_ENCODED_BYTES as TEXT_BYTES;
-
 #[cfg(test)]
 mod tests {
     use super::*;

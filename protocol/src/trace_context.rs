@@ -58,11 +58,6 @@ impl TraceSeed {
             truncated_sha256(&[&seed, &slot.to_be_bytes(), id.as_bytes(), &index.to_be_bytes()]);
         TraceContext { trace_id: from_fn(|i| bytes[i]), span_id: from_fn(|i| bytes[16 + i]) }
     }
-
-    #[deprecated(note = "renamed to `context_for_check`")]
-    pub fn check(self, slot: i64, confirmation_id: Uuid, confirmation_index: i64) -> TraceContext {
-        self.context_for_check(slot, confirmation_id, confirmation_index)
-    }
 }
 
 /// Identifies a span and the trace that it belongs to.

@@ -8,7 +8,7 @@ use crate::link::connect::{ConnectError, Connector};
 use crate::link::request::{describe_rejection, send_request};
 use futures_util::future::join_all;
 use hyperverge_agent_core::routes::Route;
-use hyperverge_protocol::wire::{RefusalCode, StandingRequest, agent_frame};
+use hyperverge_protocol::wire::{StandingRequest, agent_frame};
 
 const ENROLMENT_STATUS_LAYER: &str = "standing";
 
@@ -57,14 +57,6 @@ async fn try_route(connector: &Connector, route: &Route) -> Vec<Finding> {
                 ENROLMENT_STATUS_LAYER,
                 format!("the control plane accepts this agent in region {}", enrolled.region),
             ),
-            Ok(Err(rejection)) if rejection.code() == RefusalCode::Malformed => {
-                let message = "cannot verify enrolment with this version of the control plane";
-                Finding {
-                    layer: ENROLMENT_STATUS_LAYER,
-                    status: FindingStatus::Warn,
-                    message: message.to_owned(),
-                }
-            }
             Ok(Err(rejection)) => fail(
                 ENROLMENT_STATUS_LAYER,
                 describe_rejection(rejection.code(), &rejection.message),

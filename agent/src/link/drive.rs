@@ -17,11 +17,8 @@ use bytes::Bytes;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::routes::Stall;
 use hyperverge_agent_core::session::{DisconnectReason, Effect};
+use hyperverge_protocol::version::BASELINE_AGENT_CAPABILITIES;
 use hyperverge_protocol::wire::{Goodbye, Heartbeat, Hello, LaneState, Leaving, agent_frame};
-use hyperverge_protocol::{
-    ADDRESSES_CAPABILITY, BURST_CAPABILITY, FALLBACK_CAPABILITY, FIRST_CHECK_CAPABILITY,
-    REDACTION_CAPABILITY, TRACE_CAPABILITY, TRIAL_CAPABILITY,
-};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -116,9 +113,7 @@ impl LinkTask {
                 Wakeup::BatchSealed => self.queue_new_batches(),
                 Wakeup::EngineReply(reply) => conn.send(reply)?,
                 Wakeup::RouteFound(link, stall) => return Err(CloseReason::Migrated(link, stall)),
-                Wakeup::HandoverRequested(reply_tx)
-                    if self.supports_handover && self.session.is_established() =>
-                {
+                Wakeup::HandoverRequested(reply_tx) if self.session.is_established() => {
                     self.handover_reply = Some(reply_tx);
                     conn.send(agent_frame::Body::Leaving(Leaving {}))?;
                 }
@@ -167,8 +162,7 @@ impl LinkTask {
     }
 
     fn send_fallback_report(&self, conn: &mut Connection) -> Result<(), CloseReason> {
-        if self.supports_fallback
-            && self.session.is_established()
+        if self.session.is_established()
             && conn.outgoing.capacity() > limits::SEND_QUEUE_RESERVE
             && let Some(report) = self.fallback.lock().poll_report(clock::boot_ms())
         {
@@ -341,17 +335,8 @@ impl LinkTask {
 /// Returns the capabilities that this agent advertises, sorted.
 fn advertised_capabilities() -> Vec<String> {
     let mut names = capabilities();
-    let link_capabilities = [
-        ADDRESSES_CAPABILITY,
-        BURST_CAPABILITY,
-        FALLBACK_CAPABILITY,
-        FIRST_CHECK_CAPABILITY,
-        REDACTION_CAPABILITY,
-        TRACE_CAPABILITY,
-        TRIAL_CAPABILITY,
-        Installation::detect().capability(),
-    ];
-    names.extend(link_capabilities.map(ToOwned::to_owned));
+    names.extend(BASELINE_AGENT_CAPABILITIES.map(ToOwned::to_owned));
+    names.push(Installation::detect().capability().to_owned());
     names.sort_unstable();
     names
 }

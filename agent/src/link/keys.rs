@@ -50,12 +50,9 @@ impl LinkTask {
     }
 
     pub(super) fn report_keys(&self, conn: &mut Connection) -> Result<(), CloseReason> {
-        if self.supports_key_reports {
-            let keys = self.enrolment.pinned_keys.iter().chain(&self.enrolment.assignment_keys);
-            let ids = keys.map(|key| Bytes::copy_from_slice(Fingerprint::from_key(key).as_bytes()));
-            conn.send(agent_frame::Body::TrustedKeys(TrustedKeys { key_ids: ids.collect() }))?;
-        }
-        Ok(())
+        let keys = self.enrolment.pinned_keys.iter().chain(&self.enrolment.assignment_keys);
+        let ids = keys.map(|key| Bytes::copy_from_slice(Fingerprint::from_key(key).as_bytes()));
+        Ok(conn.send(agent_frame::Body::TrustedKeys(TrustedKeys { key_ids: ids.collect() }))?)
     }
 
     /// Saves an updated enrolment. Returns `true` on success.

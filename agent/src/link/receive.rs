@@ -9,10 +9,10 @@ use crate::clock;
 use crate::engine::Input;
 use crate::identity::ActiveEnrollment;
 use crate::metrics::CONFIRMATION_FORGED;
+use hyperverge_protocol::version;
 use hyperverge_protocol::wire::{
     ControlFrame, Envelope, Refusal, RefusalCode, SetAccepted, Welcome, agent_frame, control_frame,
 };
-use hyperverge_protocol::{FALLBACK_CAPABILITY, KEYS_CAPABILITY, LEAVING_CAPABILITY};
 use std::sync::Arc;
 use tracing::{debug, error, warn};
 
@@ -88,11 +88,9 @@ impl LinkTask {
     }
 
     fn handle_welcome(&mut self, welcome: &Welcome) {
-        let supports =
-            |capability| welcome.capabilities.iter().any(|offered| offered == capability);
-        self.supports_handover = supports(LEAVING_CAPABILITY);
-        self.supports_key_reports = supports(KEYS_CAPABILITY);
-        self.supports_fallback = supports(FALLBACK_CAPABILITY);
+        if version::is_unsupported(&welcome.control_version) {
+            error!("{}", version::describe_unsupported_control_plane(&welcome.control_version));
+        }
         self.fallback.lock().request_report();
         self.session.handle_welcome(welcome);
     }

@@ -70,16 +70,10 @@ pub struct LinkTask {
     pub(super) metrics: Arc<Metrics>,
     pub(super) status: Arc<Status>,
     pub(super) fallback: FallbackHandle,
-    /// Whether the control plane accepts fallback reports.
-    pub(super) supports_fallback: bool,
     /// Boot clock time at which the frame being handled arrived.
     pub(super) frame_received_us: i64,
     pub(super) backoff: ReconnectBackoff,
     pub(super) handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
-    /// Whether the control plane accepts reports of the keys that the agent trusts.
-    pub(super) supports_key_reports: bool,
-    /// Whether the control plane replies when an agent reports that it is shutting down.
-    pub(super) supports_handover: bool,
     /// Where to send the control plane's reply after this agent has reported that it is shutting
     /// down.
     pub(super) handover_reply: Option<oneshot::Sender<bool>>,
@@ -121,12 +115,9 @@ impl LinkTask {
             metrics: context.metrics,
             status: context.status,
             fallback: context.fallback,
-            supports_fallback: false,
             frame_received_us: 0,
             backoff: ReconnectBackoff::default(),
             handover_requests: context.handover_requests,
-            supports_key_reports: false,
-            supports_handover: false,
             handover_reply: None,
         }
     }

@@ -9,6 +9,7 @@ mod retry;
 mod streaming;
 mod tokens;
 mod transport;
+mod version;
 pub(crate) mod web_page;
 
 use anyhow::Context;
@@ -17,12 +18,14 @@ use hyperverge_api_types::{
     RefreshRequest, TokenPair,
 };
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::version::describe_unsupported_control_plane;
 use hyperverge_trust::{Roots, TlsProblem, Verifier, parse_certificates};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -39,8 +42,6 @@ const USER_AGENT: &str = concat!("hyperverge-cli/", env!("CARGO_PKG_VERSION"));
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of characters from a non-JSON response to include in an error message.
 const MAX_EXCERPT_CHARS: usize = 200;
-/// The error detail that released control planes return for an unknown path.
-const UNKNOWN_PATH_DETAIL: &str = "there is nothing at this path";
 
 /// A monitor with only the spec fields that the CLI needs.
 pub(crate) type Monitor = hyperverge_api_types::Monitor<MonitorOutline>;
@@ -63,6 +64,8 @@ pub enum ClientError {
     },
     #[error("{method} {path} returned an unexpected response: {detail}")]
     UnexpectedResponse { method: Method, path: String, detail: String },
+    #[error("{}", describe_unsupported_control_plane(.0))]
+    UnsupportedVersion(String),
     #[error("you are not signed in; run `hyperverge login`")]
     NotSignedIn,
     #[error(
@@ -80,23 +83,13 @@ impl ClientError {
         matches!(self, Self::Problem { status, .. } if *status == StatusCode::NOT_FOUND)
     }
 
-    /// Returns `true` if the endpoint itself doesn't exist, as opposed to the requested resource.
-    pub(crate) fn is_unknown_path(&self) -> bool {
-        self.is_not_found()
-            && matches!(self, Self::Problem { detail, .. } if detail == UNKNOWN_PATH_DETAIL)
-    }
-
-    /// Returns `true` if the response has a validation error for `field`.
-    pub(crate) fn rejects_field(&self, field: &str) -> bool {
-        matches!(self, Self::Problem { errors, .. } if errors.iter().any(|error| error.field == field))
-    }
-
     /// Returns `true` if a retry may succeed, for example because the server is restarting.
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Unreachable { .. } | Self::IncompleteResponse => true,
             Self::Problem { status, .. } => status.is_server_error(),
             Self::UnexpectedResponse { .. }
+            | Self::UnsupportedVersion(_)
             | Self::NotSignedIn
             | Self::ControlPlaneMismatch { .. }
             | Self::TokenStorage { .. } => false,
@@ -125,6 +118,7 @@ pub struct Client {
     transport: Transport,
     base_url: String,
     auth: AuthMethod,
+    is_version_checked: AtomicBool,
 }
 
 /// The client's authentication method.
@@ -144,7 +138,7 @@ impl Client {
     pub fn new(base_url: &str, login: Login) -> Result<Self, ClientError> {
         let transport = api_transport(base_url, None)?;
         let auth = AuthMethod::Password(login, Mutex::new(None));
-        Ok(Self { transport, base_url: base_url.to_owned(), auth })
+        Ok(Self::from_parts(transport, base_url, auth))
     }
 
     /// Creates a client that uses the tokens stored by an earlier sign-in.
@@ -152,13 +146,18 @@ impl Client {
         let stored_tokens = read_tokens(&file)?;
         let transport =
             api_transport(&stored_tokens.url, session_tls_config(&stored_tokens).as_ref())?;
-        Ok(Self { transport, base_url: stored_tokens.url, auth: AuthMethod::StoredSession(file) })
+        Ok(Self::from_parts(transport, &stored_tokens.url, AuthMethod::StoredSession(file)))
     }
 
     /// Creates a client that authenticates with an API token.
     pub fn with_token(base_url: &str, token: String) -> Result<Self, ClientError> {
         let transport = api_transport(base_url, None)?;
-        Ok(Self { transport, base_url: base_url.to_owned(), auth: AuthMethod::ApiToken(token) })
+        Ok(Self::from_parts(transport, base_url, AuthMethod::ApiToken(token)))
+    }
+
+    fn from_parts(transport: Transport, base_url: &str, auth: AuthMethod) -> Self {
+        let is_version_checked = AtomicBool::new(false);
+        Self { transport, base_url: base_url.to_owned(), auth, is_version_checked }
     }
 
     /// Returns the URL of the control plane.
@@ -382,11 +381,8 @@ impl Client {
         body: Option<&Value>,
         token: Option<&str>,
     ) -> Result<Vec<u8>, ClientError> {
-        let mut request = self
-            .transport
-            .client()
-            .await
-            .request(method.clone(), format!("{}{path}", self.base_url));
+        let mut request =
+            self.api_client().await?.request(method.clone(), format!("{}{path}", self.base_url));
         if let Some(body) = body {
             request = request.json(body);
         }

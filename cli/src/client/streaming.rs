@@ -11,7 +11,7 @@ const STREAMING_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 impl Client {
     /// Sends a POST request to `path`, relative to `/api/v1`. Calls `on_line` for each line of the
-    /// response as it arrives, and returns the last line. Older servers send only one line.
+    /// response as it arrives, and returns the last line.
     pub(crate) async fn post_streaming(
         &self,
         path: &str,
@@ -58,7 +58,7 @@ impl Client {
         body: &Value,
         token: &str,
     ) -> Result<Response, ClientError> {
-        let http = self.transport.client().await;
+        let http = self.api_client().await?;
         let request = http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
         let request = request.header(ACCEPT, "application/x-ndjson").timeout(STREAMING_TIMEOUT);
         retry::send(request, RetryPolicy::CHECKS)

@@ -74,12 +74,7 @@ pub(super) async fn fetch_resources(
     client: &Client,
     kind: Kind,
 ) -> Result<Vec<Value>, ClientError> {
-    let is_newer_kind = matches!(kind, Kind::Secret | Kind::Objective | Kind::ReportSchedule);
-    match Paginator::new(client, kind.api_path()).fetch_all_json().await {
-        // Older control planes don't support these kinds.
-        Err(error) if is_newer_kind && error.is_not_found() => Ok(Vec::new()),
-        items => items,
-    }
+    Paginator::new(client, kind.api_path()).fetch_all_json().await
 }
 
 /// Writes one file per resource. Resources whose names map to the same file name share a file.

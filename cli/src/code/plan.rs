@@ -5,7 +5,7 @@ use super::{PlanArgs, diff, rules, source};
 use crate::client::{Client, ClientError};
 use crate::session::{Output, decode_response, validation_error};
 use crate::teams;
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult};
 use hyperverge_control_core::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
@@ -13,7 +13,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The API requires a source name even if it isn't stored. Control planes before 0.6.0 do store it.
+/// The API requires a source name even if it isn't stored.
 const UNMANAGED_SOURCE: &str = "local-files";
 
 /// A set of resources and the options for applying them.
@@ -77,24 +77,11 @@ impl Plan {
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
         let path = if self.is_managed { "apply" } else { "apply?managed=false" };
         let response = match client.post(path, &request).await {
-            Err(error) if error.rejects_field("strict") => {
-                bail!("this control plane doesn't support --strict; upgrade it, or omit the option")
-            }
             Err(ClientError::Problem { status, errors, .. })
                 if (request.strict || status == StatusCode::FORBIDDEN)
                     && errors.iter().any(is_rejection) =>
             {
                 self.rejection_response(errors)
-            }
-            // Older control planes don't support `take_over`, `paths` or `repository`.
-            Err(error) if error.rejects_field("take_over") => {
-                let request = ApplyRequest {
-                    take_over: None,
-                    paths: Vec::new(),
-                    repository: None,
-                    ..request
-                };
-                client.post(path, &request).await?
             }
             result => result?,
         };

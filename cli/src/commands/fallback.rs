@@ -23,9 +23,12 @@ pub(super) async fn print_status(output: Output) -> Result<()> {
 /// Prints the fallback channels' warnings, such as the reminder to rotate the credentials that a
 /// revoked agent held.
 pub(super) async fn print_current_warnings() -> Result<()> {
-    // Older control planes don't have this endpoint.
-    if let Ok(status) = client()?.get::<FallbackStatus>("fallback").await {
-        print_warnings(&status);
+    // The caller's change has succeeded, so this error must not fail the command.
+    match client()?.get::<FallbackStatus>("fallback").await {
+        Ok(status) => print_warnings(&status),
+        Err(error) => {
+            print::stderr_line(&format!("Warning: could not check the fallback channels: {error}"));
+        }
     }
     Ok(())
 }

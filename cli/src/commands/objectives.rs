@@ -108,8 +108,6 @@ impl Resource for Objective {
             .achieved
             .is_some_and(|ratio| (ratio * 1e6).round() < (self.target * 1e4).round());
         let status = match budget.status.is(ObjectiveStatus::Met) {
-            // Version 0.3.0 reports `met` even if no monitor has data.
-            true if state.monitors_without_data == state.monitors => "no data now".to_owned(),
             false if budget.status.is(ObjectiveStatus::Unknown) && budget.achieved.is_some() => {
                 "no data now".to_owned()
             }

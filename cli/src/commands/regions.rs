@@ -165,7 +165,7 @@ fn print_token(created_token: &CreatedEnrollmentToken, command_only: bool) -> Re
     let note = created_token.install_note.as_deref();
     let is_terminal = std::io::stdout().is_terminal();
     if command_only {
-        let reason = note.unwrap_or("this control plane is too old to provide an install command");
+        let reason = note.unwrap_or("the control plane provides no install command");
         print::line(install_command.with_context(|| reason.to_owned())?);
     } else {
         print::line(&created_token.token);

@@ -161,13 +161,7 @@ impl<'a> Synchroniser<'a> {
             adopt: Some(false),
             return_resources: None,
         };
-        match self.client.post("apply", &request).await {
-            // Older control planes don't support `adopt`.
-            Err(error) if error.rejects_field("adopt") => {
-                self.client.post("apply", &ApplyRequest { adopt: None, ..request }).await
-            }
-            result => result,
-        }
+        self.client.post("apply", &request).await
     }
 
     /// Pauses or deletes the monitor of a target that has disappeared.
@@ -201,7 +195,7 @@ impl<'a> Synchroniser<'a> {
 }
 
 /// Filters out planned monitors whose names are taken by monitors that this source doesn't own.
-/// This avoids a rejected batch, and stops older control planes from adopting manual monitors.
+/// The control plane would otherwise reject the whole batch.
 fn exclude_name_conflicts<'a>(
     plan: &'a Plan,
     unowned_monitors: &[&Monitor],

@@ -1,7 +1,7 @@
 //! Sends one test request and verifies that the streamed response is complete.
 
 use crate::client::{Client, ClientError};
-use crate::session::{decode_response, not_found};
+use crate::session::decode_response;
 use anyhow::Result;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use serde_json::json;
@@ -24,12 +24,7 @@ pub(super) async fn send(
         Err(error) => parse_error = Some(error),
     };
 
-    match client.post_streaming("tests", &json!(request), on_line).await {
-        Err(error) if error.is_unknown_path() => {
-            Err(not_found("this control plane is too old for `hyperverge test`; upgrade it"))
-        }
-        result => result,
-    }?;
+    client.post_streaming("tests", &json!(request), on_line).await?;
 
     match parse_error {
         Some(error) => Err(error),

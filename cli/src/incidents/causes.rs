@@ -1,36 +1,23 @@
 //! Lists incidents with one row per cause, so that a dead host isn't listed once per monitor.
 
-use crate::client::{Client, ClientError, Paginator};
+use crate::client::{Client, Paginator};
 use crate::print;
 use crate::session::decode_response;
 use anyhow::Result;
 use hyperverge_api_types::{Page, Timestamp};
-use reqwest::StatusCode;
 use serde::Deserialize;
 use serde_json::Value;
 
 /// Fetches up to `limit` incidents at `path`, with one incident per group if `collapse` is set.
-/// Also returns whether groups were collapsed, which older control planes don't support.
 pub(crate) async fn fetch(
     client: &Client,
     path: &str,
     limit: usize,
     collapse: bool,
-) -> Result<(Page<Value>, bool)> {
-    if collapse {
-        let separator = if path.contains('?') { '&' } else { '?' };
-        match Paginator::new(client, &format!("{path}{separator}collapse=true"))
-            .fetch_up_to(limit)
-            .await
-        {
-            Err(ClientError::Problem {
-                status: StatusCode::BAD_REQUEST | StatusCode::UNPROCESSABLE_ENTITY,
-                ..
-            }) => {}
-            result => return Ok((result?, true)),
-        }
-    }
-    Ok((Paginator::new(client, path).fetch_up_to(limit).await?, false))
+) -> Result<Page<Value>> {
+    let separator = if path.contains('?') { '&' } else { '?' };
+    let path = if collapse { format!("{path}{separator}collapse=true") } else { path.to_owned() };
+    Ok(Paginator::new(client, &path).fetch_up_to(limit).await?)
 }
 
 /// The table fields of an incident or, after [`to_rows`] has collapsed it, of its whole group.
@@ -41,7 +28,6 @@ pub(crate) struct CauseRow {
     pub(crate) severity: String,
     pub(crate) started_at: Timestamp,
     pub(crate) summary: String,
-    #[serde(default)]
     notified: bool,
     group: Option<GroupTotals>,
 }

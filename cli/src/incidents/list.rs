@@ -126,9 +126,9 @@ pub(super) async fn run(options: Options) -> Result<()> {
         ("until", options.period.until),
     ];
     let path = with_query("incidents", filters);
-    let (page, is_collapsed) = causes::fetch(&client, &path, options.limit, collapse).await?;
+    let page = causes::fetch(&client, &path, options.limit, collapse).await?;
     if is_interactive || (collapse && options.output.is_table()) {
-        print_causes(&causes::to_rows(&page.items, is_collapsed)?);
+        print_causes(&causes::to_rows(&page.items, collapse)?);
     } else {
         options.output.print(&json!(page), print_table)?;
     }

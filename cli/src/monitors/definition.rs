@@ -2,7 +2,7 @@
 
 use super::flags::{CHECK_FLAGS, FILTERS, MONITOR_FLAGS};
 use super::{show, target};
-use crate::client::{Client, ClientError, Monitor, Page, Paginator};
+use crate::client::{Client, Monitor, Page, Paginator};
 use crate::commands::flags::NAME;
 use crate::print::{self, display_or_empty, row};
 use crate::resource::{Definition, LabelSelector, Resource, UpdateMethod, Verb, unknown_name};
@@ -11,7 +11,6 @@ use crate::teams;
 use anyhow::Result;
 use hyperverge_api_types::MonitorReferences;
 use hyperverge_protocol::monitor::Kind;
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 impl Resource for Monitor {
@@ -104,14 +103,8 @@ impl Resource for Monitor {
     }
 
     async fn delete(client: &Client, id: &str, name: &str) -> Result<()> {
-        let references = match client.get(&format!("monitors/{id}/references")).await {
-            // Older control planes don't have the references endpoint.
-            Err(ClientError::Problem { status: StatusCode::NOT_FOUND, .. }) => {
-                MonitorReferences::default()
-            }
-            result => result?,
-        };
-
+        let references: MonitorReferences =
+            client.get(&format!("monitors/{id}/references")).await?;
         client.delete(&format!("monitors/{id}")).await?;
         print::line(&format!("{name} is deleted"));
         for reference in &references.items {

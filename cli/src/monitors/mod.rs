@@ -16,13 +16,12 @@ pub(crate) mod target;
 
 use crate::check::{exit_code, request_and_print};
 use crate::client::Monitor;
+use crate::paths;
 use crate::resource::{Selection, StandardVerbs, set_enabled};
 use crate::session::{Output, client};
-use crate::{paths, print};
 use anyhow::Result;
 use clap::Subcommand;
 use serde_json::json;
-use std::io::IsTerminal;
 use std::process::ExitCode;
 
 pub(crate) use crate::resource::LabelFilter;
@@ -44,9 +43,6 @@ pub(crate) enum Command {
     Label(label::Options),
     /// List a monitor's latest check results.
     Results(results::Options),
-    /// A released name for `results`, which users also type when they mean `changes`.
-    #[command(hide = true)]
-    History(results::Options),
     /// Show who changed a monitor, and what they changed.
     Changes(revisions::ChangesOptions),
     /// Undo a monitor's latest change, or restore an earlier revision.
@@ -97,12 +93,7 @@ pub(crate) async fn run(command: Command) -> Result<ExitCode> {
         Command::Pause(selection) => set_enabled::<Monitor>(selection, false).await,
         Command::Resume(selection) => set_enabled::<Monitor>(selection, true).await,
         Command::Label(options) => label::run(options).await,
-        Command::Results(options) => results::run(options, false).await,
-        Command::History(options) => {
-            results::run(options, std::io::stdout().is_terminal()).await?;
-            print::stderr_line("For all edits, run `hyperverge monitors changes NAME`.");
-            Ok(())
-        }
+        Command::Results(options) => results::run(options).await,
         Command::Changes(options) => revisions::list(options).await,
         Command::Revert(options) => revisions::revert(options).await,
         Command::Expiring(options) => reviews::list_expiring(options).await,

@@ -1,7 +1,6 @@
 //! The `hyperverge monitors results` command.
 
 use super::MonitorSelector;
-use super::revisions;
 use crate::check::format_message;
 use crate::client::Paginator;
 use crate::commands::limit::note_if_truncated;
@@ -39,10 +38,7 @@ pub(crate) struct Options {
     output: Output,
 }
 
-/// Number of recent edits that `monitors history` shows below the results.
-const RECENT_CHANGES: usize = 10;
-
-pub(super) async fn run(options: Options, include_changes: bool) -> Result<()> {
+pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     let Options { monitors, region, mut outcome, failed, since, until, limit, output } = options;
     outcome.extend(failed.then(|| "fail".to_owned()));
@@ -56,14 +52,6 @@ pub(super) async fn run(options: Options, include_changes: bool) -> Result<()> {
             print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
         })?;
         note_if_truncated(&page);
-        if include_changes && output.is_table() {
-            // Ignore errors, because older control planes don't list revisions.
-            let path = format!("monitors/{id}/revisions?limit={RECENT_CHANGES}");
-            if let Ok(changes) = client.get(&path).await {
-                print::line("");
-                revisions::print_table(&changes);
-            }
-        }
         Ok(())
     };
     monitors.run_each(&client, output, print_results).await

@@ -36,7 +36,7 @@ pub(super) async fn list(ChangesOptions { monitors, limit, output }: ChangesOpti
     monitors.run_each(&client, output, print_changes).await
 }
 
-pub(super) fn print_table(page: &Page<MonitorRevision>) {
+fn print_table(page: &Page<MonitorRevision>) {
     let rows: Vec<_> = page.items.iter().map(revision_row).collect();
     print::table(&["REVISION", "TIME", "CHANGED BY", "CHANGES"], &rows);
 }

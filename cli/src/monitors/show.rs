@@ -32,31 +32,19 @@ pub(super) async fn print_monitor(client: &Client, monitor: &Value) -> Result<()
     let Monitor { id, spec, .. } = decode_response(monitor)?;
     let id = &id.to_string();
     let regions = client.monitor_regions(id).await?;
-    // Scripts rely on the released lines and columns, so only a terminal gets the summary.
-    let is_terminal = std::io::stdout().is_terminal();
     print::line(&describe_verdict(&spec, &regions));
-    if is_terminal {
-        print_open_incidents(client, id).await?;
-        describe_expiries(&regions).iter().for_each(|line| print::line(line));
-    }
+    print_open_incidents(client, id).await?;
+    describe_expiries(&regions).iter().for_each(|line| print::line(line));
 
     print::line("");
     if spec.kind.is(Kind::Heartbeat) {
         print_heartbeat(&client.get(&format!("monitors/{id}/heartbeat")).await?);
-    } else if is_terminal {
-        print_response_times(&regions);
     } else {
-        let rows: Vec<_> = regions.items.iter().map(region_row).collect();
-        print::table(&["REGION", "STATE", "REASON", "LAST CHECK", "MESSAGE"], &rows);
+        print_response_times(&regions);
     }
 
     print::line("");
-    if is_terminal {
-        print_settings(client, id, monitor).await;
-    } else {
-        print::text(&to_yaml(monitor));
-    }
-    Ok(())
+    print_settings(client, id, monitor).await
 }
 
 async fn print_open_incidents(client: &Client, id: &str) -> Result<()> {
@@ -112,19 +100,16 @@ fn print_response_times(regions: &MonitorRegions) {
 }
 
 /// Prints the schedule, the settings that differ from their defaults, and who last changed them.
-async fn print_settings(client: &Client, id: &str, monitor: &Value) {
+async fn print_settings(client: &Client, id: &str, monitor: &Value) -> Result<()> {
     let mut settings = code::minimal_settings(code::kind::Kind::Monitor, monitor.clone());
     for field in ["interval", "source"].into_iter().filter(|field| !monitor[field].is_null()) {
         settings[field] = monitor[field].clone();
     }
     print::text(&to_yaml(&settings));
 
-    // Ignore errors, because older control planes don't list revisions.
-    let page =
-        client.get::<Page<MonitorRevision>>(&format!("monitors/{id}/revisions?limit=1")).await;
-    if let Some(MonitorRevision { created_at, actor, .. }) =
-        page.ok().and_then(|mut page| page.items.pop())
-    {
+    let page: Page<MonitorRevision> =
+        client.get(&format!("monitors/{id}/revisions?limit=1")).await?;
+    if let Some(MonitorRevision { created_at, actor, .. }) = page.items.into_iter().next() {
         print::line("");
         print::line(&format!(
             "Last saved on {}{}. See `hyperverge monitors changes {}`.",
@@ -133,6 +118,7 @@ async fn print_settings(client: &Client, id: &str, monitor: &Value) {
             print::format_value(&monitor["name"])
         ));
     }
+    Ok(())
 }
 
 /// Summarises the verdict, for example
@@ -178,10 +164,7 @@ fn print_heartbeat(heartbeat: &Heartbeat) {
     print::line("");
     print::line(&format!("Next ping due: {}", times::display(heartbeat.due_at)));
     if let Some(url) = &heartbeat.url {
-        // Scripts find the URL by its released prefix.
-        let prefix =
-            if std::io::stdout().is_terminal() { "Ping URL:" } else { "The job reports at" };
-        print::line(&format!("{prefix} {url}"));
+        print::line(&format!("Ping URL: {url}"));
     }
 }
 

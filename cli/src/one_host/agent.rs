@@ -150,7 +150,7 @@ impl LocalAgent {
         let complete_marker = self.setup_dir.join("complete");
         let was_token_issued = complete_marker.exists();
 
-        // A running agent also gets a token if older control plane keys have been restored.
+        // A running agent also gets a token if earlier keys of the control plane were restored.
         let token_path = self.setup_dir.join("agent-token");
         if let Ok(token) = File::open(&token_path) {
             let status = self.command().args(["enroll", "-"]).stdin(token).status().await?;

@@ -167,7 +167,7 @@ pub(crate) async fn validate<R: Resource>(client: &Client, id: &str, patch: &Val
 
     let body = json!({ "select": { "ids": [id] }, "change": change, "dry_run": true });
     let mut response: BulkResponse = match client.patch(R::PATH, &body).await {
-        // Viewers, and users of older control planes, still get a preview.
+        // Viewers can't send a patch, but still get a preview.
         Err(ClientError::Problem { status, detail, .. }) if status.is_client_error() => {
             print::stderr_line(&format!("Dry run: this change was not validated: {detail}"));
             return Ok(());

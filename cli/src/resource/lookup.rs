@@ -104,6 +104,8 @@ mod tests {
         let response = json!({
             "id": id, "host_name": host_name, "state": state,
             "region": "eu", "version": "1", "capabilities": [], "enrolled_at": TIMESTAMP,
+            "monitors": 0, "draining": false, "ephemeral": false, "key_id": id, "old_keys": false,
+            "status": "online", "outdated": false,
         });
         decode_response(&response).unwrap()
     }

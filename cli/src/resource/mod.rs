@@ -35,9 +35,9 @@ use serde_json::{Value, json};
 /// How `edit` sends its changes.
 #[derive(PartialEq, Eq)]
 pub(crate) enum UpdateMethod {
-    /// A `PATCH`, in which older control planes replace nested objects.
+    /// A `PATCH`, which replaces nested objects unless the request sets `merge`.
     Patch,
-    /// A `PATCH`, in which every control plane merges nested objects.
+    /// A `PATCH`, which always merges nested objects.
     MergePatch,
     /// A `PUT` of the whole resource, because a `PATCH` can't change all of its fields.
     Put,

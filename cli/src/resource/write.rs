@@ -199,9 +199,10 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
 
 /// Returns the query string and body of a `PATCH`.
 ///
-/// Control planes before 0.5.0 ignore `merge` and replace nested objects, so the body repeats their
-/// unchanged fields, and includes the revision to avoid undoing a concurrent edit. `merge` is
-/// omitted if a whole object is assigned, because that object must replace the old one.
+/// The body repeats the unchanged fields of a nested object, because `prepare_edit`, a `PUT` and a
+/// patch without `merge` all need the whole object. It then includes the revision, to avoid undoing
+/// a concurrent edit. `merge` is omitted if a whole object is assigned, because that object must
+/// replace the old one.
 fn build_patch(
     definition: &Definition,
     current: &Value,

@@ -19,7 +19,8 @@ pub struct Agent {
     /// rejected, when two hosts appear to be using its key.
     #[cfg_attr(feature = "openapi", schema(value_type = AgentState))]
     pub state: OpenEnum<AgentState>,
-    /// The reason that the agent was quarantined or revoked.
+    /// Why the agent can't connect: the reason that it was quarantined or revoked or, for an enrolled
+    /// agent, that its version is no longer supported.
     pub state_reason: Option<String>,
     pub host_name: String,
     pub version: String,
@@ -34,30 +35,23 @@ pub struct Agent {
     /// All of the agent's check results up to this time have been received.
     pub complete_through: Option<Timestamp>,
     /// The number of monitors assigned to the agent.
-    #[serde(default)]
     pub monitors: i64,
     /// Whether the agent is handing its monitors over to other agents in its region.
-    #[serde(default)]
     pub draining: bool,
     /// Whether the agent can go offline without raising an alert, provided that its region has
     /// another agent.
-    #[serde(default)]
     pub ephemeral: bool,
     /// The fingerprint of the agent's current key. Differs from `id` after
     /// `hyperverge-agent rotate-key`.
-    #[serde(default)]
     pub key_id: String,
     /// Whether the agent trusts only outdated control plane keys. Unless it is upgraded or
     /// re-enrolled, it will stop working when those keys are retired.
-    #[serde(default)]
     pub old_keys: bool,
     /// `online`, `draining`, `offline`, `quarantined` or `revoked`. An agent is offline if it has
     /// stopped, lost its connection or never connected, even if it is drained.
-    #[serde(default)]
     pub status: String,
     /// Whether the agent needs an upgrade, because it is older than the control plane. Always false
     /// for quarantined and revoked agents, and for ephemeral agents that are offline.
-    #[serde(default)]
     pub outdated: bool,
 }
 
@@ -87,9 +81,7 @@ pub struct AgentVersions {
     pub items: Vec<AgentVersion>,
     /// Reasons not to roll out the latest version. Empty if there are none, or if all agents run the
     /// same version.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
-    pub canary_problems: Option<Vec<String>>,
+    pub canary_problems: Vec<String>,
     /// A shell command that upgrades the agent on a host. It contains no secret. Null if the control
     /// plane has no agent packages.
     #[serde(default)]
@@ -130,19 +122,14 @@ pub struct Region {
     pub id: Uuid,
     pub name: String,
     /// Incremented on every update.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub revision: i64,
     pub created_at: Timestamp,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Timestamp, required = true))]
-    pub updated_at: Option<Timestamp>,
+    pub updated_at: Timestamp,
     /// When the region's first agent enrolled. From then on, monitors set to run in all regions
     /// (`*`) also run here, unless the region is private.
     pub first_agent_at: Option<Timestamp>,
     /// Whether the region is private. A private region only runs monitors that list it by name, not
     /// monitors set to run in all regions (`*`).
-    #[serde(default)]
     pub private: bool,
     /// The number of agents in the region, excluding revoked agents.
     pub agents: i64,
@@ -202,9 +189,7 @@ pub struct CreatedEnrollmentToken {
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
     /// Maximum number of agents that can enrol with the token.
-    #[serde(default)]
     pub uses: i64,
-    #[serde(default)]
     pub ephemeral: bool,
     /// A shell command that installs, enrols and starts the agent on a new host. It contains the
     /// token. Null if the control plane has no agent packages.
@@ -229,12 +214,9 @@ pub struct EnrollmentToken {
     /// When the token was last used.
     pub used_at: Option<Timestamp>,
     /// Maximum number of agents that can enrol with the token.
-    #[serde(default)]
     pub uses: i64,
-    #[serde(default)]
     pub ephemeral: bool,
     /// The number of agents that have enrolled with the token.
-    #[serde(default)]
     pub used: i64,
     /// The ID of the agent that most recently enrolled with the token.
     pub used_by: Option<String>,
@@ -249,7 +231,3 @@ pub enum AgentState {
     Quarantined,
     Revoked,
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MonitorSample as SomeMonitors;

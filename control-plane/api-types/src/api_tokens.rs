@@ -24,8 +24,6 @@ pub struct ApiToken {
     /// been removed.
     pub person: Option<String>,
     /// Whether the token is rejected because its owner has been suspended or removed.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub paused: bool,
     pub expires_at: Option<Timestamp>,
     /// When the token was last used, to the minute. Null if it was never used.

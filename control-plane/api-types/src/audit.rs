@@ -154,8 +154,8 @@ impl Auditable for Channel {
             kind: _,
             templates: _,
             remind_every: _,
-            send_resolved,
-            include_response,
+            send_resolved: _,
+            include_response: _,
             fallback: _,
             time_zone: _,
             public_key: _,
@@ -173,13 +173,9 @@ impl Auditable for Channel {
         let config = match config {
             Embedded::Typed(config) => redact_channel(config).into(),
             // Untyped JSON can't be redacted, so it is left out.
-            Embedded::Json(_) => Embedded::default(),
+            Embedded::Json(_) => Embedded::Json(Value::Null),
         };
-        let mut fields = json!(Self { config, ..self.clone() });
-        // Responses omit these defaults, but a change should show both values.
-        fields["send_resolved"] = json!(send_resolved);
-        fields["include_response"] = json!(include_response);
-        fields
+        json!(Self { config, ..self.clone() })
     }
 }
 

@@ -42,8 +42,6 @@ debug_without_fields!(Credentials);
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TokenPair {
     /// An alias for `access_token`.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub token: String,
     /// The token to send in the `Authorization: Bearer …` header.
     pub access_token: String,
@@ -81,17 +79,12 @@ pub struct Account {
     pub second_factor: bool,
     /// Whether this session is limited to setting up two-factor authentication, because your
     /// organisation requires it.
-    #[serde(default)]
     pub must_set_up_second_factor: bool,
     /// Whether your account has a password. Accounts created through SSO do not.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub has_password: bool,
     /// The name of your organisation's SSO provider. Null if SSO is not configured.
     pub provider: Option<String>,
     /// Whether your account is linked to the SSO provider.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub linked: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "admin"))]
     pub role: OpenEnum<Role>,
@@ -110,7 +103,6 @@ pub struct Organisation {
     pub id: Uuid,
     pub name: String,
     /// Whether users who sign in with a password must use two-factor authentication.
-    #[serde(default)]
     pub require_second_factor: bool,
 }
 

@@ -55,7 +55,6 @@ pub struct BoardCounts {
     pub disabled: u32,
     /// The number of monitors with a failure that is not yet confirmed. These monitors are also
     /// included in the `up` count.
-    #[serde(default)]
     pub failing_unconfirmed: u32,
 }
 
@@ -127,7 +126,7 @@ pub struct BoardRegion {
     pub duration: Option<f64>,
     pub reason: Option<String>,
     /// The unexpected HTTP status that caused the failure. Omitted for other failures, and for
-    /// agents up to version 0.4.0.
+    /// results stored by versions up to 0.4.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<u16>,
 }

@@ -24,8 +24,7 @@ pub struct Channel {
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]
     pub config: Embedded<ChannelConfig>,
     /// Custom templates for the notification title and text.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Templates, required = true))]
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Templates))]
     pub templates: Embedded<Templates>,
     /// The interval between reminders about an unacknowledged outage. Null if reminders are
     /// disabled.
@@ -34,14 +33,14 @@ pub struct Channel {
     /// The time zone used in messages. Null means UTC.
     #[serde(default)]
     pub time_zone: Option<String>,
-    /// Whether the channel receives a recovery notification when an incident is resolved. Omitted
-    /// if true.
-    // Released CLIs export unknown fields and then reject them, so the defaults are left out.
-    #[serde(default = "default_true", skip_serializing_if = "is_true")]
+    /// Whether the channel receives a recovery notification when an incident is resolved.
+    // A 0.6.0 control plane omits this field and the next if they have their default values.
+    #[serde(default = "default_true")]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub send_resolved: bool,
-    /// Whether alerts include a redacted excerpt of the failed check's response body. Omitted if
-    /// false.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    /// Whether alerts include a redacted excerpt of the failed check's response body.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub include_response: bool,
     /// Lets agents alert this channel while the control plane is down. Omitted if turned off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,9 +62,7 @@ pub struct Channel {
     /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Timestamp, required = true))]
-    pub updated_at: Option<Timestamp>,
+    pub updated_at: Timestamp,
     /// The name of the Git repository or other configuration source that defines this channel.
     /// Omitted if the channel was created manually.
     #[serde(default, skip_serializing_if = "Option::is_none")]

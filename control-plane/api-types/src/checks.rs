@@ -133,7 +133,3 @@ pub struct MissingRegion {
     pub region: String,
     pub why: String,
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::PreviewResponse as PreviewAnswer;

@@ -15,13 +15,6 @@ pub enum Embedded<T> {
     Json(Value),
 }
 
-/// Defaults to null, for fields that older control planes do not send.
-impl<T> Default for Embedded<T> {
-    fn default() -> Self {
-        Self::Json(Value::Null)
-    }
-}
-
 impl<T> From<T> for Embedded<T> {
     fn from(value: T) -> Self {
         Self::Typed(value)

@@ -35,7 +35,7 @@ pub struct FallbackAgent {
     pub host_name: String,
     pub region: String,
     /// `ready`, `pending` (waiting for the channel's latest settings), `failing` (the last message
-    /// wasn't delivered), `offline` or `unsupported` (the agent needs an upgrade).
+    /// wasn't delivered) or `offline`.
     pub state: String,
     /// The number of monitors that the agent reports to this channel.
     pub monitors: usize,

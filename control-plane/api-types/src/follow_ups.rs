@@ -30,10 +30,8 @@ pub struct IncidentFollowUps {
     pub acknowledged: usize,
     /// The names of up to 30 monitors or other resources affected by the open incidents.
     /// Acknowledging or silencing this incident covers all of the open incidents.
-    #[serde(default)]
     pub subjects: Vec<String>,
     /// The names of the channels that have been alerted about any of the open incidents.
-    #[serde(default)]
     pub alerted_channels: Vec<String>,
     /// The silence or maintenance window in effect, if notifications for all of the open incidents
     /// are suppressed.

@@ -57,7 +57,3 @@ pub struct TestedMonitor {
     /// The reason that the monitor was skipped: it is either paused or a heartbeat monitor.
     pub skipped: Option<String>,
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MAX_TESTED_MONITORS as TESTED_MONITORS;

@@ -61,7 +61,6 @@ pub struct Incident {
     /// down.
     pub paged: bool,
     /// Whether any notification about the incident has been delivered, including warnings.
-    #[serde(default)]
     pub notified: bool,
     /// Traceroutes from each region, for connection failures. Returned only by
     /// `GET /incidents/{id}`.
@@ -133,19 +132,14 @@ pub struct GroupReference {
     #[cfg_attr(feature = "openapi", schema(value_type = GroupState))]
     pub state: OpenEnum<GroupState>,
     /// The ID of the group's primary incident.
-    #[serde(default)]
     pub lead: Uuid,
     /// The number of incidents in the group.
-    #[serde(default)]
     pub incident_count: u32,
     /// The number of unresolved incidents in the group.
-    #[serde(default)]
     pub unresolved_count: u32,
     /// The number of unresolved incidents that have been acknowledged.
-    #[serde(default)]
     pub acknowledged_count: u32,
     /// Whether a notification about the group has been delivered.
-    #[serde(default)]
     pub notified: bool,
 }
 

@@ -6,15 +6,15 @@
 //! There is roughly one module per resource. Start with `monitors` or `incidents`; `page` and
 //! `problem` define pagination and errors.
 //!
-//! The CLI must be able to read responses from both older and newer control planes, so response
-//! fields follow these conventions:
+//! The CLI must be able to read responses from newer control planes, and from those back to the
+//! minimum version, so response fields follow these conventions:
 //!
 //! | Field | Representation |
 //! |---|---|
 //! | Enum with a fixed set of values | [`OpenEnum`], with the enum as its `value_type` |
 //! | Enum that will gain values | `String` in the schema, so that generated clients keep working |
 //! | Type that rejects unknown fields | [`Embedded`] |
-//! | Absent from a released version | `Option` or `#[serde(default)]` |
+//! | Absent from a supported version | `Option` or `#[serde(default)]` |
 
 /// Implements `Debug` without printing any fields, for types that contain secrets.
 macro_rules! debug_without_fields {

@@ -50,7 +50,7 @@ fn default_true() -> bool {
 }
 
 /// The resources that reference a monitor.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorReferences {
     pub items: Vec<MonitorReference>,

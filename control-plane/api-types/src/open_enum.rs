@@ -36,7 +36,6 @@ impl<T: Copy + PartialEq> OpenEnum<T> {
     }
 }
 
-/// Defaults to an empty string, for fields that older control planes do not send.
 impl<T> Default for OpenEnum<T> {
     fn default() -> Self {
         Self::Other(String::new())
@@ -68,10 +67,6 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for OpenEnum<T> {
         String::deserialize(deserializer).map(Self::parse)
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::OpenEnum as Word;
 
 #[cfg(test)]
 mod tests {

@@ -16,9 +16,4 @@ impl<T> Page<T> {
     pub fn unpaginated(items: Vec<T>) -> Self {
         Self { items, next_cursor: None }
     }
-
-    #[deprecated(note = "renamed to `unpaginated`")]
-    pub fn whole(items: Vec<T>) -> Self {
-        Self::unpaginated(items)
-    }
 }

@@ -36,8 +36,7 @@ pub struct Member {
     /// When the user was last active in a session, accurate to 15 minutes. Null if they have never
     /// signed in.
     pub seen_at: Option<Timestamp>,
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(value_type = PersonStanding, required = true))]
+    #[cfg_attr(feature = "openapi", schema(value_type = SsoStatus))]
     pub standing: OpenEnum<SsoStatus>,
     /// The user's `sub` claim at the SSO provider. Null if the account is not linked.
     pub subject: Option<String>,
@@ -155,7 +154,3 @@ pub struct PersonAccess {
     /// Unused enrolment tokens. Agents that have already enrolled are not affected.
     pub enrollment_tokens: Vec<EnrollmentToken>,
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::SsoStatus as PersonStanding;

@@ -192,7 +192,3 @@ pub struct DifferingMonitor {
     /// other regions.
     pub what: String,
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::RegionStats as RegionFigures;

@@ -29,11 +29,9 @@ pub struct Route {
     pub matches: Embedded<RouteMatcher>,
     pub channels: Vec<String>,
     /// Escalation steps, which notify additional channels while an incident is unacknowledged.
-    #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
     pub escalate: Embedded<Vec<EscalationStep>>,
     /// The hours during which the route applies. If empty, it always applies.
-    #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Hours>))]
     pub hours: Embedded<Vec<Hours>>,
     /// Omitted if the route has no on-call rotation.
@@ -178,7 +176,6 @@ pub struct RouteTestResult {
     /// The silence or maintenance window that would currently suppress the notification.
     pub hold: Option<ActiveSuppression>,
     /// The monitors that the tested monitor depends on.
-    #[serde(default)]
     pub dependencies: Vec<RouteDependency>,
     pub routes: Vec<RouteOutcome>,
 }
@@ -218,7 +215,6 @@ pub struct RouteOutcome {
     pub reasons: Vec<String>,
     pub channels: Vec<String>,
     /// The escalation steps that would follow while the incident is unacknowledged.
-    #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
     pub escalate: Embedded<Vec<EscalationStep>>,
     /// The shifts at the tested time. `channels` and `escalate` include the rotation's channels.

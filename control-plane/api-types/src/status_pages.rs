@@ -31,24 +31,19 @@ pub struct StatusPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_changed_at: Option<Timestamp>,
     /// Components that do not belong to a group.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPagePart>, required = true))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageComponent>))]
     pub parts: Embedded<Vec<StatusPageComponent>>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageGroup>))]
     pub groups: Embedded<Vec<StatusPageGroup>>,
     /// The logo image, as a `data:` URL.
     pub logo: Option<String>,
     pub colour: Option<String>,
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(value_type = Vec<PageLink>, required = true))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<PageLink>))]
     pub links: Embedded<Vec<PageLink>>,
     /// The sites that are allowed to embed the page in a frame.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub embed_in: Vec<String>,
     /// The regions whose response times the page shows.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(value_type = Vec<PublicRegion>, required = true))]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<PublicRegion>))]
     pub response_times: Embedded<Vec<PublicRegion>>,
     #[cfg_attr(feature = "openapi", schema(value_type = MaintenanceNotice, required = true))]
     pub maintenance: Option<OpenEnum<MaintenanceNotice>>,
@@ -56,8 +51,6 @@ pub struct StatusPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outage_delay: Option<Span>,
     /// The names of missing monitors. Components that use one of these monitors show no data.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub unknown_monitors: Vec<String>,
     /// Incremented on every update.
     pub revision: i64,
@@ -146,7 +139,3 @@ pub struct StatusSubscriber {
     pub address: String,
     pub created_at: Timestamp,
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::StatusPageComponent as StatusPagePart;

@@ -99,8 +99,6 @@ pub struct Suppression {
     #[cfg_attr(feature = "openapi", schema(value_type = Matchers))]
     pub matchers: Embedded<suppression::Matchers>,
     /// Names in `matchers.monitors` that do not match an existing monitor.
-    #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub unknown_monitors: Vec<String>,
     /// The current state: `pending` (not yet in effect), `active` or `expired`.
     #[cfg_attr(feature = "openapi", schema(value_type = SuppressionState))]
@@ -110,9 +108,7 @@ pub struct Suppression {
     pub ends_at: Timestamp,
     pub created_by: Uuid,
     pub created_at: Timestamp,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Timestamp, required = true))]
-    pub updated_at: Option<Timestamp>,
+    pub updated_at: Timestamp,
     /// Incremented on every update.
     pub revision: i64,
     /// The name of the Git repository or other configuration source that defines this resource.

@@ -155,10 +155,6 @@ impl de::Visitor<'_> for TimestampVisitor {
     }
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::INVALID_TIMESTAMP_MESSAGE as RULE;
-
 #[cfg(test)]
 mod tests {
     use super::*;

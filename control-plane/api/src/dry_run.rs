@@ -1,7 +1,9 @@
-//! Rejects a write that asks for a dry run in a place where its handler wouldn't notice.
+//! Rejects a write with an option that its handler wouldn't notice: an unknown query parameter, or
+//! a request for a dry run.
 //!
 //! Operations with a request body either support `dry_run` there, or reject it as an unknown field.
-//! Other unknown parameters are ignored, because released clients may send them.
+//! Routes outside `/api/v1` accept other parameters, because jobs, email clients and users of the
+//! Node system add their own.
 
 use crate::admission::RequestMemory;
 use crate::input::query_pairs;
@@ -14,39 +16,83 @@ use axum::response::Response;
 use http::Method;
 use http::header::CONTENT_ENCODING;
 use serde_json::value::RawValue;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use url::form_urlencoded;
-use utoipa::openapi::OpenApi;
+use utoipa::openapi::path::{Parameter, ParameterIn};
+use utoipa::openapi::{OpenApi, RefOr};
 
 /// The usual names of the option, in lower case and without punctuation.
 const OPTION_NAMES: [&str; 6] =
     ["dryrun", "xdryrun", "validateonly", "preview", "simulate", "whatif"];
 const FALSE_VALUES: [&str; 6] = ["false", "0", "no", "off", "none", "null"];
 
-/// The routes whose `POST` operation takes no request body, without the `/api/v1` prefix.
-#[derive(Clone)]
-pub(crate) struct BodilessRoutes(Arc<BTreeSet<String>>);
+/// What the write operations of the API accept, according to the OpenAPI document.
+pub(crate) struct WriteOperations {
+    /// The routes whose `POST` operation takes no request body, without the `/api/v1` prefix.
+    bodiless_routes: BTreeSet<String>,
+    /// The names of each operation's query parameters, keyed by method and route.
+    query_parameters: HashMap<(Method, String), Vec<String>>,
+}
 
-impl BodilessRoutes {
-    pub(crate) fn new(document: &OpenApi) -> Self {
-        let routes = document
-            .paths
-            .paths
-            .iter()
-            .filter(|(_, item)| item.post.as_ref().is_some_and(|post| post.request_body.is_none()))
-            .map(|(route, _)| route.trim_start_matches("/api/v1").to_owned());
-        Self(Arc::new(routes.collect()))
+impl WriteOperations {
+    pub(crate) fn new(document: &OpenApi) -> Arc<Self> {
+        let mut bodiless_routes = BTreeSet::new();
+        let mut query_parameters = HashMap::new();
+        for (route, item) in &document.paths.paths {
+            if item.post.as_ref().is_some_and(|post| post.request_body.is_none()) {
+                bodiless_routes.insert(route.trim_start_matches("/api/v1").to_owned());
+            }
+
+            for (method, operation) in [
+                (Method::POST, &item.post),
+                (Method::PUT, &item.put),
+                (Method::PATCH, &item.patch),
+                (Method::DELETE, &item.delete),
+            ] {
+                let Some(operation) = operation else { continue };
+                let names =
+                    operation.parameters.iter().flatten().filter_map(|parameter| match parameter {
+                        RefOr::T(Parameter { name, parameter_in: ParameterIn::Query, .. }) => {
+                            Some(name.clone())
+                        }
+                        _ => None,
+                    });
+                query_parameters.insert((method, route.clone()), names.collect());
+            }
+        }
+        Arc::new(Self { bodiless_routes, query_parameters })
+    }
+
+    fn check_parameter(&self, method: &Method, route: &str, name: &str) -> Result<(), Problem> {
+        let Some(known_names) = self.query_parameters.get(&(method.clone(), route.to_owned()))
+        else {
+            return Ok(());
+        };
+        // Clients may send `merge` with every patch. It has no effect on a flat resource.
+        if known_names.iter().any(|known| known == name)
+            || (method == Method::PATCH && name == "merge")
+        {
+            return Ok(());
+        }
+
+        let advice = if known_names.is_empty() {
+            "remove it".to_owned()
+        } else {
+            format!("expected {}", known_names.join(" or "))
+        };
+        let rule = format!("is not a known query parameter, so nothing was changed; {advice}");
+        Err(Problem::invalid_field(name, rule))
     }
 }
 
 pub(crate) async fn reject_unsupported(
-    State(BodilessRoutes(bodiless_routes)): State<BodilessRoutes>,
-    route: MatchedPath,
+    State(operations): State<Arc<WriteOperations>>,
+    matched_path: MatchedPath,
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    let route = route.as_str().trim_start_matches("/api/v1");
+    let route = matched_path.as_str().trim_start_matches("/api/v1");
     // A ping is a write even if it uses GET.
     if request.method().is_safe() && !route.starts_with("/ping/") {
         return Ok(next.run(request).await);
@@ -57,6 +103,7 @@ pub(crate) async fn reject_unsupported(
         if route != "/checks" || name != "preview" {
             check_option(&name, &value)?;
         }
+        operations.check_parameter(request.method(), matched_path.as_str(), &name)?;
     }
     for (name, value) in request.headers() {
         check_option(name.as_str(), value.to_str().unwrap_or_default())?;
@@ -68,7 +115,8 @@ pub(crate) async fn reject_unsupported(
         }
     }
 
-    let ignores_body = request.method() == Method::DELETE || bodiless_routes.contains(route);
+    let ignores_body =
+        request.method() == Method::DELETE || operations.bodiless_routes.contains(route);
     if !ignores_body || request.body().is_end_stream() {
         return Ok(next.run(request).await);
     }

@@ -81,8 +81,8 @@ pub(crate) async fn deduplicate(
         let mut tx = api.shared.store.read().await?;
         caller_teams = teams::for_actor(&mut tx, caller.organisation, caller.actor).await?;
     }
-    let hashes = request_hashes(&caller, &caller_teams, &parts.uri, &body);
-    let claim = Claim { organisation: caller.organisation, key: key.to_owned(), hashes };
+    let hash = request_hash(&caller, &caller_teams, &parts.uri, &body);
+    let claim = Claim { organisation: caller.organisation, key: key.to_owned(), hash };
 
     // Finish in a task, because the client that needs the stored response most is one that has
     // disconnected.
@@ -92,19 +92,18 @@ pub(crate) async fn deduplicate(
     task.await.map_err(Problem::internal)?.map_err(timed_out)?
 }
 
-/// Returns the hash that identifies a request, followed by the one that versions up to 0.4.0 stored.
+/// Returns the hash that identifies a request.
 ///
 /// The role and teams are included so that a user who has lost access can't replay a response that
 /// contains a secret.
-fn request_hashes(caller: &Caller, teams: &[String], uri: &Uri, body: &[u8]) -> [Vec<u8>; 2] {
+fn request_hash(caller: &Caller, teams: &[String], uri: &Uri, body: &[u8]) -> Vec<u8> {
     let mut hash = Sha256::new();
     for part in [caller.actor.as_bytes(), uri.path().as_bytes(), b"\0", body] {
         hash.update(part);
     }
-    let released_hash = hash.clone().finalize();
     hash.update(format!("\0{}\0{}", uri.query().unwrap_or_default(), caller.role.as_str()));
     hash.update(teams.join(","));
-    [hash.finalize().to_vec(), released_hash.to_vec()]
+    hash.finalize().to_vec()
 }
 
 /// A request's claim to an idempotency key.
@@ -112,7 +111,7 @@ fn request_hashes(caller: &Caller, teams: &[String], uri: &Uri, body: &[u8]) -> 
 struct Claim {
     organisation: OrganisationId,
     key: String,
-    hashes: [Vec<u8>; 2],
+    hash: Vec<u8>,
 }
 
 /// A response extension that shows that the handler has already stored the response.
@@ -121,13 +120,13 @@ struct AlreadyStored;
 
 impl Claim {
     async fn run(self, api: Api, mut request: Request, next: Next) -> Result<Response, Problem> {
-        let Self { organisation, key, hashes } = &self;
+        let Self { organisation, key, hash } = &self;
         let claimed_at = loop {
             let mut tx = api.shared.store.begin().await?;
             let now = tx.now().await?;
             idempotency::release(&mut tx, *organisation, key, now - IDEMPOTENCY_CLAIM_TIMEOUT)
                 .await?;
-            if idempotency::claim(&mut tx, *organisation, key, hashes[0].clone(), now).await? {
+            if idempotency::claim(&mut tx, *organisation, key, hash.clone(), now).await? {
                 tx.commit().await?;
                 break now;
             }
@@ -135,7 +134,7 @@ impl Claim {
             let stored = idempotency::find(&mut tx, *organisation, key).await?;
             drop(tx);
             match stored {
-                Some(stored) if !hashes.contains(&stored.request_hash) => {
+                Some(stored) if stored.request_hash != *hash => {
                     let message =
                         "was already used for a different request; use a new key for each request";
                     return Err(Problem::invalid_field("Idempotency-Key", message));

@@ -140,7 +140,7 @@ impl Api {
 pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: ConsoleFiles) -> Router {
     let (routes, document) = v1::routes().split_for_parts();
     let dry_run_guard =
-        from_fn_with_state(dry_run::BodilessRoutes::new(&document), dry_run::reject_unsupported);
+        from_fn_with_state(dry_run::WriteOperations::new(&document), dry_run::reject_unsupported);
     let web_routes = console::router(console).merge(pages::router()).merge(install::router());
     with_middleware(
         Api { bulk_writes, ..Api::new(shared) },

@@ -157,3 +157,6 @@ pub const MAX_TRACEROUTES_PER_MINUTE: i64 = 20;
 
 /// Maximum size of a body that is sent to an operation that takes none.
 pub const MAX_UNEXPECTED_BODY_BYTES: u32 = 1024 * 1024;
+
+/// Number of monitors that are loaded and decrypted at once.
+pub(crate) const DECRYPTION_BATCH_SIZE: usize = 500;

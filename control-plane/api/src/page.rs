@@ -37,8 +37,8 @@ pub struct PageQuery {
 }
 
 impl PageQuery {
-    /// Parses the query for [`Paged::if_requested`]. Released CLIs send the maximum `limit` but never
-    /// follow the cursor of these lists, so only a smaller, valid limit or a cursor turns pagination on.
+    /// Parses the query for [`Paged::if_requested`]. The API documents these lists as complete
+    /// by default, so only a valid limit below the maximum or a cursor turns pagination on.
     pub(crate) fn optional(uri: &Uri) -> Result<Self, Problem> {
         let is_paginated = query_pairs(uri).iter().any(|(name, value)| match name.as_str() {
             "limit" => {
@@ -169,7 +169,7 @@ impl<T> Paged<T> {
     }
 
     /// Like [`Self::new`], but returns all of `rows` unless the client asks for pagination. This is
-    /// for lists that released clients read in a single request.
+    /// for lists that the API documents as complete by default.
     pub(crate) fn if_requested(
         rows: Vec<T>,
         query: &PageQuery,

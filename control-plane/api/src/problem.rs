@@ -217,7 +217,6 @@ impl Problem {
     /// Creates a problem for a bare error status returned by the router or middleware.
     pub(super) fn from_status(status: StatusCode) -> Self {
         let detail = match status {
-            // Released CLIs compare this exact text to detect an endpoint that the server lacks.
             StatusCode::NOT_FOUND => "there is nothing at this path",
             StatusCode::METHOD_NOT_ALLOWED => {
                 "this endpoint does not support the request method; see the Allow header for \

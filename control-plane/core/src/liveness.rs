@@ -117,9 +117,18 @@ pub struct Agent {
     /// and is then revoked after [`EPHEMERAL_AGENT_TTL`].
     #[serde(default)]
     pub is_ephemeral: bool,
+    /// The agent's version, if the control plane rejects it as too old.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsupported_version: Option<String>,
 }
 
 impl Input {
+    /// Returns the version of an agent in the region that is rejected as too old, if there is one.
+    pub fn unsupported_version_in(&self, region_id: RegionId) -> Option<&str> {
+        let mut agents = self.agents.iter().filter(|agent| agent.region_id == region_id);
+        agents.find_map(|agent| agent.unsupported_version.as_deref())
+    }
+
     /// Returns `true` if the region has an agent that has connected at least once.
     pub fn has_known_agent(&self, region_id: RegionId) -> bool {
         let mut agents = self.agents.iter().filter(|agent| agent.region_id == region_id);
@@ -394,6 +403,7 @@ mod tests {
             last_heartbeat_at: Some(heartbeat_at),
             lost_at,
             is_quarantined: false,
+            unsupported_version: None,
             is_draining: false,
             is_ephemeral: false,
         }

@@ -10,7 +10,7 @@ pub enum SubjectKind {
     Agent,
     Region,
     /// The installation itself: its database, backups, certificates, API tokens and downtime. They
-    /// share this kind because released CLIs and replicas reject kinds that they do not know.
+    /// share this kind because it is a documented value, which routes and webhooks rely on.
     Database,
     Channel,
     /// The secret manager that provides named secrets.

@@ -1,5 +1,7 @@
 //! Database errors, classified by how callers should handle them.
 
+use hyperverge_protocol::version::MINIMUM_VERSION;
+
 /// An error from a database operation. The driver's message is available from the source chain
 /// rather than from `Display`.
 #[derive(Debug, thiserror::Error)]
@@ -11,8 +13,9 @@ pub enum StoreError {
     #[error("the database schema is not compatible with this version of HyperVerge")]
     Migrate(#[source] sqlx::migrate::MigrateError),
     #[error(
-        "control planes running an older version are still using the database ({0}); stop them so \
-         that this version can encrypt the stored secrets"
+        "control planes older than {minimum} are still using the database ({0}); stop them, \
+         or upgrade them to {minimum} first",
+        minimum = MINIMUM_VERSION
     )]
     OlderVersionRunning(String),
     #[error("the migration to this database did not finish; run `migrate-to` again")]

@@ -1,18 +1,18 @@
-//! Delays an upgrade until older control planes have stopped using the database.
+//! Delays an upgrade until control planes before the minimum version have stopped.
 //!
-//! An older control plane would use secret placeholders as passwords, and store new passwords in
-//! plain text. The migration that encrypts secrets therefore waits for these processes to exit, and
-//! logs which are still running. An older control plane that starts later finds an unknown
-//! migration and exits.
+//! Such a control plane misreads what this version stores: for example, it stops alerting, or uses
+//! secret placeholders as passwords. The migrations therefore wait for these processes to exit, and
+//! log which are still running. One that starts later finds an unknown migration and exits.
 
 use super::StoreError;
 use crate::limits::{UPGRADE_WAIT_TIMEOUT, UPGRADE_WARNING_DELAY, UPGRADE_WARNING_INTERVAL};
 use hyperverge_control_base::clock;
+use hyperverge_protocol::version::MINIMUM_VERSION;
 use std::time::{Duration, Instant};
 use tracing::warn;
 
-/// Version of the latest migration that encrypts secrets.
-pub(super) const ENCRYPTION_MIGRATION_VERSION: i64 = 15;
+/// The last migration of [`MINIMUM_VERSION`].
+pub(super) const MINIMUM_SCHEMA_VERSION: i64 = 60;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Tracks how long an upgrade has been waiting for older control planes to exit.
@@ -43,7 +43,7 @@ impl UpgradeWaiter {
             self.last_warned_at = Some(clock::monotonic());
             warn!(
                 who,
-                "the upgrade is waiting for control planes running an older version; stop them to \
+                "the upgrade is waiting for control planes older than {MINIMUM_VERSION}; stop them to \
                  continue"
             );
         }

@@ -79,7 +79,7 @@ impl Credentials<'_> {
 /// Converts an `Authorization` value to bearer authentication. Anything other than a well-formed
 /// bearer token is kept as a header.
 fn auth_from_header(header: &str, headers: &mut Headers) -> Option<Auth> {
-    let token = header.strip_prefix("Bearer ").filter(|token| Auth::is_valid_bearer_token(token));
+    let token = header.strip_prefix("Bearer ").filter(|token| Auth::is_rfc6750_token(token));
     if token.is_none() {
         headers.add("Authorization", header);
     }

@@ -85,7 +85,3 @@ fn record_omission(omissions: &mut Vec<String>, description: impl Into<String>) 
         omissions.push(description);
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::CurlError as CurlRule;

@@ -169,11 +169,6 @@ impl RecordData {
             _ => self == other,
         }
     }
-
-    #[deprecated(note = "renamed to `is_equivalent`")]
-    pub fn same(&self, other: &Self) -> bool {
-        self.is_equivalent(other)
-    }
 }
 
 impl fmt::Display for RecordData {
@@ -361,10 +356,6 @@ pub fn parameter_name(number: u16) -> String {
     let known_name = SVCB_PARAMETER_NAMES.get(usize::from(number));
     known_name.map_or_else(|| format!("key{number}"), |name| (*name).to_owned())
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::RecordDataError as DataRule;
 
 #[cfg(test)]
 mod tests {

@@ -15,6 +15,6 @@ mod data;
 mod name;
 mod rcode;
 
-pub use data::{DataRule, RecordData, RecordDataError, authority_type, parameter_name};
-pub use name::{DomainName, DomainNameError, NameRule};
+pub use data::{RecordData, RecordDataError, authority_type, parameter_name};
+pub use name::{DomainName, DomainNameError};
 pub use rcode::{is_rcode, rcode_name};

@@ -163,10 +163,6 @@ pub(super) fn write_escaped(f: &mut fmt::Formatter<'_>, byte: u8, verbatim: bool
     }
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::DomainNameError as NameRule;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -66,10 +66,6 @@ fn parse_port(text: &str) -> Result<u16, UrlError> {
     }
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::EndpointError as EndpointRule;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -26,8 +26,8 @@ mod proxy;
 mod target_url;
 
 pub use cidr::{Cidr, CidrError};
-pub use endpoint::{Endpoint, EndpointError, EndpointRule, is_tls_host, parse_endpoint};
-pub use policy::{AddressRule, Destination, EgressPolicy, EgressViolation};
+pub use endpoint::{Endpoint, EndpointError, is_tls_host, parse_endpoint};
+pub use policy::{Destination, EgressPolicy, EgressViolation};
 pub use prefix::UrlPrefix;
-pub use proxy::{Proxy, ProxyRule, ProxyScheme, ProxyUrlError, parse_proxy, percent_decode};
-pub use target_url::{UrlError, UrlRule, parse_url};
+pub use proxy::{Proxy, ProxyScheme, ProxyUrlError, parse_proxy, percent_decode};
+pub use target_url::{UrlError, parse_url};

@@ -29,10 +29,6 @@ fn normalise_domain(entry: &str) -> String {
     entry.trim().trim_start_matches('*').trim_matches('.').to_ascii_lowercase()
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::matches_host as lists;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -42,11 +42,6 @@ impl EgressPolicy {
         Self { allow: ["0.0.0.0/0", "::/0"].iter().filter_map(|cidr| cidr.parse().ok()).collect() }
     }
 
-    #[deprecated(note = "renamed to `allow_all`")]
-    pub fn everywhere() -> Self {
-        Self::allow_all()
-    }
-
     /// Checks whether connecting to `address` is allowed.
     ///
     /// Metadata addresses are always rejected. Other addresses must be public or listed in `allow`.
@@ -60,22 +55,12 @@ impl EgressPolicy {
         Err(EgressViolation::NotPublic(address))
     }
 
-    #[deprecated(note = "renamed to `check_address`")]
-    pub fn judge(&self, address: IpAddr) -> Result<(), EgressViolation> {
-        self.check_address(address)
-    }
-
     /// Checks every address that a name resolved to, and fails if any is not allowed.
     ///
     /// A mix of public and internal addresses indicates an attack or a misconfiguration, and the
     /// result must not depend on the order of the DNS records.
     pub fn check_addresses(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> {
         addresses.iter().try_for_each(|address| self.check_address(*address))
-    }
-
-    #[deprecated(note = "renamed to `check_addresses`")]
-    pub fn judge_all(&self, addresses: &[IpAddr]) -> Result<(), EgressViolation> {
-        self.check_addresses(addresses)
     }
 
     /// Checks the host of a URL returned by [`super::parse_url`].
@@ -98,11 +83,6 @@ impl EgressPolicy {
         }
     }
 
-    #[deprecated(note = "renamed to `check_url_host`")]
-    pub fn judge_url_host(&self, url: &Url) -> Result<Destination, EgressViolation> {
-        self.check_url_host(url)
-    }
-
     fn check_localhost(&self) -> Result<Destination, EgressViolation> {
         let v4 = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let loopbacks = [IpAddr::V6(Ipv6Addr::LOCALHOST), v4];
@@ -120,7 +100,3 @@ fn is_localhost(name: &str) -> bool {
     let name = name.strip_suffix('.').unwrap_or(name);
     name == "localhost" || name.ends_with(".localhost")
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::EgressViolation as AddressRule;

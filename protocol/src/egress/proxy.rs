@@ -101,10 +101,6 @@ pub fn percent_decode(text: &str) -> Option<String> {
     text.split('%').skip(1).all(is_escape).then(|| decoded.into_owned())
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::ProxyUrlError as ProxyRule;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -87,10 +87,6 @@ pub enum CompileError {
     Sorts(&'static str, &'static str, &'static str),
 }
 
-/// Variables that agents from the first release don't support. Variables that belong only to newer
-/// monitor kinds aren't listed.
-const NEWER_VARIABLES: [&str; 3] = ["certificate.lifetime_days", "dns.text_parts", "dns.texts"];
-
 /// Returns the names of all variables available to expressions.
 pub fn names() -> impl Iterator<Item = &'static str> {
     fact::names()
@@ -148,11 +144,6 @@ impl Expression {
         }
     }
 
-    #[deprecated(note = "renamed to `response_usage`")]
-    pub fn uses(&self) -> ResponseUsage {
-        self.response_usage()
-    }
-
     /// Returns `true` if the expression asserts that something is absent from the body, which a
     /// truncated body cannot prove.
     pub fn has_negated_body_test(&self) -> bool {
@@ -172,20 +163,10 @@ impl Expression {
         false
     }
 
-    #[deprecated(note = "renamed to `has_negated_body_test`")]
-    pub fn denies_body(&self) -> bool {
-        self.has_negated_body_test()
-    }
-
     /// Evaluates the assertion. If it does not hold, returns an error message that includes the
     /// values it read.
     pub fn check(&self, facts: &Facts<'_>) -> Result<(), String> {
         self.verify(facts).map_err(|message| message.text)
-    }
-
-    #[deprecated(note = "renamed to `check`")]
-    pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> {
-        self.check(facts)
     }
 
     /// Like [`Self::check`], but the error records which parts of its text need redacting.
@@ -247,20 +228,6 @@ impl Expression {
         })
     }
 
-    /// Returns `true` if the expression requires an agent with the `apis:1` capability.
-    pub(crate) fn requires_apis_capability(&self) -> bool {
-        self.nodes().any(|node| match node {
-            Node::Fact(Fact::Now | Fact::Values) | Node::Extract(..) => true,
-            Node::Call(function, _) => function.requires_apis_capability(),
-            _ => false,
-        })
-    }
-
-    /// Returns the variables in the expression that agents from the first release do not support.
-    pub(crate) fn newer_variables(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.facts().into_iter().map(Fact::name).filter(|name| NEWER_VARIABLES.contains(name))
-    }
-
     /// Returns an error for the first comparison between mismatched types, whose result would be
     /// the same for every check.
     pub fn find_type_mismatch(&self) -> Option<CompileError> {
@@ -277,11 +244,6 @@ impl Expression {
             }
             _ => None,
         })
-    }
-
-    #[deprecated(note = "renamed to `find_type_mismatch`")]
-    pub fn pointless(&self) -> Option<CompileError> {
-        self.find_type_mismatch()
     }
 
     /// Returns the patterns of all `matches` and `extract` calls.
@@ -338,7 +300,3 @@ fn strip_quoted_source(message: &str) -> &str {
     };
     message[..end.unwrap_or(message.len())].trim_end_matches([' ', ':'])
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::{CompileError as Rule, ResponseUsage as Uses};

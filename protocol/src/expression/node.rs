@@ -156,12 +156,6 @@ pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 19] = [
 ];
 
 impl Function {
-    /// Returns `true` if the function requires an agent with the `apis:1` capability.
-    pub(super) fn requires_apis_capability(self) -> bool {
-        use Function::{Duration, IndexOf, Replace, Split, Substring, Timestamp};
-        matches!(self, Split | Substring | IndexOf | Replace | Timestamp | Duration)
-    }
-
     pub(super) fn as_str(self) -> &'static str {
         FUNCTIONS.iter().find(|(function, ..)| *function == self).map_or("", |(_, name, ..)| name)
     }

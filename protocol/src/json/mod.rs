@@ -19,7 +19,7 @@ use error::{DeserializeError, FieldErrorKind};
 use node::{Node, PathSegment};
 use reader::NodeDeserializer;
 use serde::de::DeserializeOwned;
-pub use trimmed::{MapStrings, Texts, trimmed};
+pub use trimmed::{MapStrings, trimmed};
 
 /// Maximum number of errors reported per document.
 const MAX_ERRORS: usize = 32;
@@ -78,11 +78,6 @@ impl Document {
             (name, Node::Text(text))
         });
         Self { node: Node::Object(fields.collect()), is_query_string: true, source_len }
-    }
-
-    #[deprecated(note = "renamed to `from_query_pairs`")]
-    pub fn of_texts(pairs: impl IntoIterator<Item = (String, String)>) -> Self {
-        Self::from_query_pairs(pairs)
     }
 
     /// Removes a field and returns it.
@@ -231,11 +226,6 @@ impl<T> Draft<T> {
         let problems = merge_problems(self.problems, validation_errors);
         if problems.is_empty() { Ok(self.value) } else { Err(problems) }
     }
-
-    #[deprecated(note = "renamed to `into_result`")]
-    pub fn judge(self, validation_errors: Vec<FieldProblem>) -> Result<T, Vec<FieldProblem>> {
-        self.into_result(validation_errors)
-    }
 }
 
 /// Appends `new_problems` to `problems`, skipping fields that already have a problem.
@@ -268,10 +258,6 @@ pub fn merge_problems(
     problems.extend(new_problems.into_iter().filter(is_unreported));
     problems
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::merge_problems as joined;
 
 #[cfg(test)]
 mod tests {

@@ -40,7 +40,3 @@ impl MapStrings for Option<Vec<String>> {
         self.map(|strings| strings.each(f))
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MapStrings as Texts;

@@ -1,6 +1,6 @@
-//! Redacts messages from agents that lack `REDACTION_CAPABILITY`.
+//! Redacts messages that agents up to 0.2.0 left in the database or in their result buffers.
 //!
-//! These agents truncate text before searching it for secrets, so the start of a long secret can
+//! These agents truncated text before searching it for secrets, so the start of a long secret can
 //! leak. The control plane never sees the values that a flow extracts, so it redacts based on the
 //! message format:
 //!

@@ -1,8 +1,8 @@
 //! Parses check messages that have no [`FailureDetails`](crate::failure::FailureDetails).
 //!
-//! Agents up to version 0.4.0 only send text, and their results remain in the database. No other
-//! module may parse a check's message. The patterns here describe released wording, so don't update
-//! them when you reword a message.
+//! Agents up to version 0.4.0 only sent text, and their results remain in databases and result
+//! buffers. No other module may parse a check's message. The patterns here describe stored wording,
+//! so don't update them when you reword a message.
 
 mod cut_messages;
 mod redaction;
@@ -15,7 +15,7 @@ use crate::outcome::Reason;
 use crate::redaction::excerpt;
 use std::net::IpAddr;
 
-/// The longest server name that released agents report.
+/// The longest server name in stored messages.
 const MAX_NODE_NAME_BYTES: usize = 80;
 
 /// Returns the server in a message such as `answered 502, expected 200; answered by web-3`.

@@ -1,5 +1,7 @@
-//! Redacts messages from older agents, using their known wording to locate data received from the
-//! target.
+//! Redacts check messages, using their known wording to locate data received from the target.
+//!
+//! This applies to stored results and buffered batches, and is the last step of an agent's own
+//! redaction (`redaction::redact_row`).
 
 use crate::redaction::{AssertionValue, ELLIPSIS, redact_prose, redact_value};
 

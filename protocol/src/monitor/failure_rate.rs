@@ -127,7 +127,3 @@ mod schema {
 
     impl ToSchema for FailureRate {}
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::FailureThresholds as FailureShares;

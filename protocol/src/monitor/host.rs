@@ -40,11 +40,6 @@ impl MonitorSpec {
         }
     }
 
-    #[deprecated(note = "renamed to `connection_host`")]
-    pub fn asked_host(&self) -> String {
-        self.connection_host()
-    }
-
     /// Returns the host and port of the monitor's first OAuth 2.0 token endpoint.
     pub fn token_server(&self) -> Option<String> {
         let url = parse_url(&self.oauth2_clients().next()?.token_url).ok()?;

@@ -45,14 +45,14 @@ pub use capabilities::FEATURES;
 pub(crate) use check::Problems;
 pub(crate) use check::login::LoginRules;
 pub use expect::{Expect, Warn};
-pub use failure_rate::{FailureRate, FailureShares, FailureThresholds};
+pub use failure_rate::{FailureRate, FailureThresholds};
 pub(crate) use options::is_default;
 pub use options::{
     Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, Graphql, HttpOptions, HttpVersion,
     IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls,
     Step, TcpOptions, TlsOptions, TlsVersion,
 };
-pub use percentage::{EXPIRY_FIELD_PAIRS, Percentage, Share};
+pub use percentage::{EXPIRY_FIELD_PAIRS, Percentage};
 pub use status::StatusRange;
 pub(crate) use status::deserialize_ranges as status_ranges;
 pub use trace::{sends_traceparent, trace_link};
@@ -169,7 +169,7 @@ pub struct MonitorSpec {
 }
 
 /// Fields used only by the control plane. They are stripped from the specifications sent to agents,
-/// because released agents reject unknown fields.
+/// because agents reject unknown fields.
 const CONTROL_PLANE_FIELDS: [&str; 5] = ["runbook", "agree", "title", "trace", "trace_url"];
 /// Fields of `policy` that are used only by the control plane and are not sent to agents.
 const CONTROL_PLANE_POLICY_FIELDS: [&str; 2] = ["notify_after", "failure_rate"];
@@ -380,11 +380,6 @@ impl MonitorSpec {
         self.timeout().0 + if needs_grace_period { CHECK_GRACE_PERIOD } else { Duration::ZERO }
     }
 
-    #[deprecated(note = "renamed to `max_check_duration`")]
-    pub fn longest_check(&self) -> Duration {
-        self.max_check_duration()
-    }
-
     /// Returns the credentials used by the monitor and its flow steps.
     pub fn credentials(&self) -> impl Iterator<Item = &Auth> {
         self.http.auth.iter().chain(self.flow.steps.iter().filter_map(|step| step.auth.as_ref()))
@@ -408,11 +403,6 @@ impl MonitorSpec {
         self.http.verify && self.tls.verify
     }
 
-    #[deprecated(note = "renamed to `verifies_certificates`")]
-    pub fn verifies(&self) -> bool {
-        self.verifies_certificates()
-    }
-
     /// Returns the maximum age of a region's latest result before the region is considered to have
     /// no data.
     pub fn stale_after(&self) -> Span {
@@ -425,19 +415,9 @@ impl MonitorSpec {
         (self.kind, &self.target) == (other.kind, &other.target)
     }
 
-    #[deprecated(note = "renamed to `has_same_target`")]
-    pub fn has_target_of(&self, other: &Self) -> bool {
-        self.has_same_target(other)
-    }
-
     /// Returns `true` if the monitor runs in all regions.
     pub fn runs_in_all_regions(&self) -> bool {
         self.regions.iter().any(|region| region == "*")
-    }
-
-    #[deprecated(note = "renamed to `runs_in_all_regions`")]
-    pub fn every_region(&self) -> bool {
-        self.runs_in_all_regions()
     }
 }
 
@@ -476,7 +456,3 @@ impl Default for Flap {
         Self { changes: 4, within: Span::from_secs(1_800), settle: Span::from_secs(600) }
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::to_agent_json as for_agents;

@@ -38,7 +38,7 @@ impl<'de> Deserialize<'de> for Percentage {
 
 /// Pairs each `*_days` field of `expect` and `warn` with its percentage counterpart.
 ///
-/// Released clients expect `*_days` to be a number, so a percentage given there is moved to the
+/// The API documents `*_days` as a number, so a percentage given there is moved to the
 /// counterpart.
 pub const EXPIRY_FIELD_PAIRS: [(&str, &str); 2] =
     [("certificate_days", "certificate_share"), ("chain_days", "chain_share")];
@@ -53,10 +53,6 @@ pub(super) fn move_percentages(document: &mut Document) {
         }
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::Percentage as Share;
 
 #[cfg(test)]
 mod tests {

@@ -18,8 +18,8 @@ pub fn trace_link(template: &str, trace_id: &str) -> String {
 
 /// Returns `true` if a specification's JSON contains `trace: true`.
 ///
-/// The flag is sent to agents separately from the specification, so that older agents ignore it
-/// instead of rejecting the monitor.
+/// The flag is sent to agents separately from the specification, because 0.6.0 agents read it
+/// only from the assignment.
 pub fn sends_traceparent(json: &str) -> bool {
     #[derive(Deserialize)]
     struct TraceFlag {

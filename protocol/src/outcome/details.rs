@@ -29,7 +29,7 @@ pub struct Details {
     #[serde(skip_serializing_if = "Measurements::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub measurements: Measurements,
-    /// The flow steps that ran, in order. Older agents report only `flow.times`.
+    /// The flow steps that ran, in order. Results stored by early versions contain only `flow.times`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub steps: Vec<StepResult>,
@@ -93,8 +93,8 @@ pub struct TlsFacts {
     pub fingerprint: String,
     /// The leaf certificate's expiry time, in seconds since the Unix epoch.
     pub leaf_expires_s: i64,
-    /// The leaf certificate's total validity period in seconds, or 0 if the agent is too old to
-    /// report it.
+    /// The leaf certificate's total validity period in seconds, or 0 in results stored by early
+    /// versions.
     pub lifetime_s: i64,
     /// The earliest expiry time of any certificate in the chain, including the leaf, in seconds
     /// since the Unix epoch.

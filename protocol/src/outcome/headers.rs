@@ -57,10 +57,6 @@ impl ResponseHeader {
     }
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::ResponseHeader as AnswerHeader;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -34,11 +34,6 @@ impl BodyFormat {
         }
     }
 
-    #[deprecated(note = "renamed to `detect`")]
-    pub fn of(request: &HttpOptions) -> Self {
-        Self::detect(request)
-    }
-
     /// Escapes `value` for inclusion in a body of this format.
     pub fn escape(self, value: &str) -> String {
         match self {
@@ -61,10 +56,6 @@ impl BodyFormat {
         }
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::BodyFormat as BodyForm;
 
 #[cfg(test)]
 mod tests {

@@ -2,7 +2,7 @@
 
 mod body_format;
 
-pub use body_format::{BodyForm, BodyFormat};
+pub use body_format::BodyFormat;
 
 use crate::date::utc;
 use crate::duration::Span;
@@ -84,10 +84,6 @@ pub fn time(name: &str, now_ms: i64) -> Option<String> {
         _ => return None,
     })
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::{expand_template as filled, split_template as pieces, url_encode as in_url};
 
 #[cfg(test)]
 mod tests {

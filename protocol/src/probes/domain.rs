@@ -86,7 +86,3 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require(false, "domain.server", error.to_string());
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::EXPIRING as ENDS;

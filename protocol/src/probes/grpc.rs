@@ -93,7 +93,3 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         "must be a gRPC service name, such as shop.Checkout",
     );
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MAX_SERVICE_BYTES as SERVICE_BYTES;

@@ -132,7 +132,3 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require(!is_set, field, message);
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::RAN_TOO_LONG as LONG;

@@ -116,7 +116,3 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         }
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::OFFSET_TOO_LARGE as TOO_FAR_OFF;

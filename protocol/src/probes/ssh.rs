@@ -60,7 +60,3 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         );
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::MAX_HOST_KEYS as HOST_KEYS;

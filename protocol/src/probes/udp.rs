@@ -72,7 +72,3 @@ fn validate(spec: &MonitorSpec, problems: &mut Problems) {
         problems.require((1..=max_bytes).contains(&len), field, message);
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::UNEXPECTED_RESPONSE as OTHER_ANSWER;

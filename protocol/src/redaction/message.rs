@@ -63,10 +63,6 @@ pub(crate) fn redact_prose(prose: &str) -> String {
     }))
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::AssertionValue as ShownValue;
-
 #[cfg(test)]
 mod tests {
     use crate::legacy::redact_message;

@@ -24,9 +24,9 @@ mod response_secrets;
 mod row;
 
 pub use crate::legacy::{redact_message, replace_values};
-pub use message::{AssertionValue, ShownValue};
+pub use message::AssertionValue;
 pub(crate) use message::{redact_prose, redact_value};
-pub use response::{redact_answer, redact_response};
+pub use response::redact_response;
 pub use response_secrets::is_credential;
 pub(crate) use response_secrets::is_status_word;
 pub use row::{redact_failed_row, redact_row, redact_sample};
@@ -109,19 +109,9 @@ impl Redactor {
         String::from_utf8_lossy(&self.redact_bytes(text.as_bytes(), truncation_points)).into_owned()
     }
 
-    #[deprecated(note = "renamed to `redact`")]
-    pub fn text(&self, text: &str, truncation_points: &[usize]) -> String {
-        self.redact(text, truncation_points)
-    }
-
     /// Like [`Self::redact`], but for arbitrary bytes.
     pub fn redact_bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> {
         self.mask_ranges(text, &self.find_secrets(text, truncation_points))
-    }
-
-    #[deprecated(note = "renamed to `redact_bytes`")]
-    pub fn bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> {
-        self.redact_bytes(text, truncation_points)
     }
 
     /// Returns the ranges that contain secrets, sorted by start. The ranges may overlap.
@@ -215,13 +205,6 @@ fn find_secret(
         search_start = start + 1;
     }
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::{
-    MAX_SECRET_BYTES as LONGEST, MIN_FRAGMENT_BYTES as PIECE, MIN_SECRET_BYTES as SHORTEST,
-    MIN_TOKEN_BYTES as SHORTEST_TOKEN, is_non_sensitive_header as is_open_header,
-};
 
 #[cfg(test)]
 mod tests {

@@ -50,10 +50,6 @@ pub(super) fn redact_jwts(text: &str) -> String {
     output + rest
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::redact_response as redact_answer;
-
 #[cfg(test)]
 mod tests {
     use super::*;

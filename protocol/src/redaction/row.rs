@@ -9,7 +9,7 @@ use crate::limits::{MAX_DETAIL_TEXT_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
 use crate::wire::{ResultRow, fact};
 
 /// Redacts a result row in place. Agents call this before sending a row, and the control plane
-/// calls it on behalf of older agents.
+/// calls it for buffered batches that an earlier release wrote without redacting.
 pub fn redact_row(row: &mut ResultRow) {
     // Skip rows with failure details: the agent has already redacted them, and the legacy parser
     // doesn't know their message format.

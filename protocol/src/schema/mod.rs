@@ -26,7 +26,7 @@ const MAX_EXCERPT_CHARS: usize = 120;
 /// draft 2019-09.
 pub const CHECK_FORMATS: &str = "x-check-formats";
 
-pub(crate) fn checks_formats(source: &Value) -> bool {
+fn checks_formats(source: &Value) -> bool {
     source[CHECK_FORMATS] == true
 }
 
@@ -98,11 +98,6 @@ impl Schema {
         self.validate_with_budget(instance, usize::MAX, MAX_SCHEMA_STEPS)
     }
 
-    #[deprecated(note = "renamed to `validate`")]
-    pub fn judge(&self, instance: &Value) -> Result<(), String> {
-        self.validate(instance)
-    }
-
     /// Like [`Self::validate`], but limited to `max_steps`.
     ///
     /// `source_len` is an upper bound on the length of the instance's JSON text, which enables a
@@ -114,16 +109,6 @@ impl Schema {
         max_steps: u64,
     ) -> Result<(), String> {
         self.verify(instance, source_len, max_steps).map_err(|violation| violation.to_string())
-    }
-
-    #[deprecated(note = "renamed to `validate_with_budget`")]
-    pub fn judge_parsed(
-        &self,
-        instance: &Value,
-        source_len: usize,
-        max_steps: u64,
-    ) -> Result<(), String> {
-        self.validate_with_budget(instance, source_len, max_steps)
     }
 
     /// Like [`Self::validate_with_budget`], but returns a structured error.
@@ -163,7 +148,3 @@ fn map_compile_error(error: CompileError) -> SchemaError {
         _ => crate::redaction::excerpt(&error.to_string(), MAX_EXCERPT_CHARS),
     })
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::SchemaError as SchemaRule;

@@ -23,31 +23,24 @@ fn flow_monitor(steps: Value) -> Value {
 }
 
 #[test]
-fn only_newer_api_options_require_agent_capability() {
-    let oauth2 = json!({ "token_url": "https://b.example/", "client_id": "a", "client_secret": "b", "scopes": "x y" });
-    let capture_step = json!({ "name": "a", "path": "/", "take": { "uuid": "response.body" } });
+fn only_bearer_tokens_outside_rfc_6750_require_a_capability() {
+    let http = |token: &str| json!({ "http": { "auth": { "bearer": token } } });
+    let flow = |token: &str| {
+        flow_monitor(json!([
+            { "name": "a", "path": "/", "take": { "token": "response.body" } },
+            { "name": "b", "path": "/", "auth": { "bearer": token } },
+        ]))
+    };
 
     for (fields, is_required) in [
-        (json!({ "http": { "auth": { "oauth2": oauth2 } } }), true),
-        (json!({ "kind": "websocket", "http": { "auth": { "bearer": "a" } } }), true),
-        (
-            json!({ "kind": "grpc", "target": "a.example:1", "http": { "proxy": "http://b.example:1" } }),
-            true,
-        ),
-        (json!({ "tls": { "verify": false } }), true),
-        (json!({ "warn": { "schema": { "const": null } } }), true),
-        (json!({ "measure": { "size": "response.size" } }), true),
-        (json!({ "assert": ["now > timestamp(0)"] }), true),
-        (flow_monitor(json!([{ "name": "a", "path": "/{{uuid}}" }])), true),
-        (flow_monitor(json!([capture_step, { "name": "b", "path": "/{{uuid}}" }])), false),
-        (json!({ "http": { "method": "POST", "body": "{{uuid}}" } }), false),
-        (json!({ "assert": ["[1].all(now, now > 0)"] }), false),
+        (http("1|abc"), true),
+        (http("user:p@ss!"), true),
+        (http("abc.DEF-_~+/=="), false),
+        (flow("1|{{token}}"), true),
+        (flow("{{token}}"), false),
     ] {
-        assert_eq!(
-            parse_monitor(fields.clone()).unwrap().required_capabilities().contains("apis:1"),
-            is_required,
-            "{fields}"
-        );
+        let capabilities = parse_monitor(fields.clone()).unwrap().required_capabilities();
+        assert_eq!(capabilities.contains("http:bearer-ascii"), is_required, "{fields}");
     }
 }
 

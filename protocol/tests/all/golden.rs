@@ -328,9 +328,10 @@ fn every_golden_file_is_tested() {
 
 #[test]
 fn enum_wire_values_are_stable() {
-    let codes: Vec<_> = (0..=12).map(|n| RefusalCode::try_from(n).unwrap().as_str_name()).collect();
+    let codes: Vec<_> = (0..=13).map(|n| RefusalCode::try_from(n).unwrap().as_str_name()).collect();
     assert_eq!(codes[7], "REFUSAL_CODE_BUSY");
     assert_eq!(codes[12], "REFUSAL_CODE_INTERNAL");
+    assert_eq!(codes[13], "REFUSAL_CODE_UNSUPPORTED_VERSION");
     let outcomes: Vec<_> = (0..=5).map(|n| Outcome::try_from(n).unwrap().as_str_name()).collect();
     assert_eq!(outcomes[4], "OUTCOME_POLICY");
     assert_eq!(MissedReason::try_from(4), Ok(MissedReason::SpoolFull));

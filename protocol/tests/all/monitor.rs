@@ -169,10 +169,9 @@ fn malformed_json_reports_syntax_error() {
 }
 
 #[test]
-fn proxy_authorization_is_accepted_but_requires_capability() {
+fn proxy_authorization_is_accepted() {
     let json = spec_with("http/headers/Proxy-Authorization", json!("Basic dTpw")).to_string();
-    let spec = MonitorSpec::from_json(json.as_bytes()).expect("a valid monitor");
-    assert!(spec.required_capabilities().contains("http:proxy-authorization"));
+    MonitorSpec::from_json(json.as_bytes()).expect("a valid monitor");
 }
 
 #[test]
@@ -586,12 +585,12 @@ fn malformed_credentials_are_rejected() {
         json!({ "auth": { "basic": { "username": "", "password": "\n" } } }),
         "http.auth.basic.password must be at most 4096 bytes without control characters",
     );
-    for token in ["", "a b", "a\r\n", "\u{e4}", &"x".repeat(4_097)] {
+    for token in ["", "a b", "{{token}}", "${TOKEN}", "a\r\n", "\u{e4}", &"x".repeat(4_097)] {
         assert_rejected(
             "http",
             json!({ "auth": { "bearer": token } }),
-            "http.auth.bearer must be the token without the Bearer prefix: 1 to 4096 letters, \
-             digits and -._~+/=; send any other token in an Authorization header",
+            "http.auth.bearer must be the token without the Bearer prefix: 1 to 4096 visible ASCII \
+             characters, without spaces, `{{` or `${`",
         );
     }
     assert_rejected(

@@ -195,8 +195,6 @@ impl Fixture {
         }
 
         tx.execute("UPDATE monitor_states SET verdict = 'up'", params![]).await.unwrap();
-        let enable_confirmations = "UPDATE agents SET capabilities = '[\"burst:1\"]'";
-        tx.execute(enable_confirmations, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
         let (ingest, task) = ingest_task(shared.clone(), CancellationToken::new());

@@ -191,8 +191,10 @@ impl MockControlPlane {
             | agent_frame::Body::Fallback(_)
             | agent_frame::Body::Trace(_)
             | agent_frame::Body::TrustedKeys(_)
-            | agent_frame::Body::NextKey(_)
-            | agent_frame::Body::Leaving(_) => Ok(vec![]),
+            | agent_frame::Body::NextKey(_) => Ok(vec![]),
+            agent_frame::Body::Leaving(_) => {
+                Ok(vec![encode(control_frame::Body::Leaving(Default::default()))?])
+            }
         }
     }
 

@@ -13,7 +13,7 @@ from .browser import Browser
 from .case import TIMEOUT
 from .shell import ShellCase
 
-OLD_VERSION = "0.5.0"
+OLD_VERSION = "0.6.0"
 CANARY_CHECK_COMMAND = "hyperverge agents versions --fail-if-worse"
 
 
@@ -59,7 +59,7 @@ class AgentFleet(ShellCase):
             self.list_agent_hosts("--sort version"), ["probe-10", "probe-1", "probe-9"]
         )
         self.assertEqual(self.list_agent_hosts("--status Online --region us"), ["probe-1"])
-        for version in (OLD_VERSION, "0.5", "0.5.0-1"):
+        for version in (OLD_VERSION, "0.6", "0.6.0-1"):
             self.assertEqual(self.list_agent_hosts(f"--version {version}"), ["probe-10"])
         self.assertIn("probe-10", self.get_readiness_item("agent_versions")["summary"])
 
@@ -90,6 +90,21 @@ class AgentFleet(ShellCase):
         wait_for("the metric", lambda: self.api.metric("hyperverge_agents_outdated") == 1)
         self.installation.revoke(agents["probe-10"])
         self.assertTrue(self.get_readiness_item("agent_versions")["ready"])
+
+    def test_agent_of_an_unsupported_version_is_listed_with_the_reason(self) -> None:
+        self.start_with_cli()
+        agent = self.installation.connect_agent("eu")
+        agent.shut_down()
+        self.override_agent_column(agent, "version", "0.5.0")
+        wait_for("the offline agent", lambda: self.list_agent_hosts("--status offline"))
+
+        reason = "agent 0.5.0 is too old; upgrade it to 0.6.0 or later"
+        listing = self.shell("hyperverge agents list")
+        self.assertIn("offline, needs upgrade", listing.stdout)
+        self.assertIn(reason, listing.stderr)
+        self.assertIn(
+            reason, " ".join(self.shell(f"hyperverge agents show {agent.id}").stdout.split())
+        )
 
     def test_console_drains_only_the_visible_selection(self) -> None:
         self.start_with_cli()

@@ -78,7 +78,7 @@ class EverydayCli(ShellCase):
             summary, r"(?s)\Ashop is .*RESPONSE TIME.*eu .* ms.*Last saved .* by token ci"
         )
         self.assertNotIn("created_at", summary)
-        self.assertIn("created_at", self.shell("hyperverge monitors show shop").stdout)
+        self.assertIn("Last saved", self.shell("hyperverge monitors show shop").stdout)
         self.assertNotIn("<html", self.run_in_terminal("hyperverge report --from 1d"))
         self.assertIn("<html", self.shell("hyperverge report --from 1d").stdout)
         self.assertIn("--limit", self.shell("hyperverge monitors changes shop --limit 1").stderr)

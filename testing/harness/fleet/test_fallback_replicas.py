@@ -69,9 +69,7 @@ class FallbackReplicas(FallbackCase):
         monitor = self.create_monitor("shop")
         self.add_channels()
         self.wait_for_new_result(monitor, 30, "the released agent reports")
-        self.assertEqual(
-            [agent["state"] for agent in self.fallback_channels()[0]["agents"]], ["unsupported"]
-        )
+        self.wait_for_fallback_coverage(1)
 
         replica.shut_down()
         self.installation.connect_agent("remote")

@@ -3,15 +3,13 @@
 import os
 import time
 from concurrent.futures import ThreadPoolExecutor
-from itertools import pairwise
-from pathlib import Path
 
 import pytest
 
 from harness.clock import sleep, wait_for
 from harness.database import scratch_database
 
-from .case import BIN_DIR, TIMEOUT, wait_with_time_goal
+from .case import TIMEOUT, wait_with_time_goal
 from .pacing_case import REGIONS, PacingCase
 
 
@@ -173,45 +171,3 @@ class Pacing(PacingCase):
         (self.directory / "broken").unlink()
         wait_for("the recovery", lambda: self.verdicts() == {"up"}, 2 * TIMEOUT)
         self.assertNotIn(429, {request.status for request in self.requests()})
-
-    @pytest.mark.campaign
-    def test_upgrade_staggers_checks_on_older_agents(self):
-        self.installation.bin_dir = Path(os.environ["RELEASED_BIN"])
-        self.control_plane.path = self.installation.bin_dir / self.control_plane.path.name
-        self.start_servers(burst=1000)
-        self.installation.connect_agents(REGIONS)
-        self.import_monitors(60)
-        self.failing.update(("api-0", "api-1"))
-        self.wait_for_notification("api-0")
-
-        self.shell("hyperverge export --into exported")
-        sleep(90)
-
-        def stored_state():
-            revisions = [monitor["revision"] for monitor in self.api.items("monitors")]
-            incidents = [
-                (item["id"], item["state"])
-                for item in self.api.items("incidents", subject="monitor")
-            ]
-            return revisions, incidents, len(self.notifications)
-
-        state_before = stored_state()
-        peak_before = self.peak_request_count(5, time.time() - 60)
-        with self.installation.control_plane_stopped(kill=False):
-            self.control_plane.path = BIN_DIR / self.control_plane.path.name
-        sleep(190)
-        peak_requests = self.peak_request_count(5, time.time() - 60)
-        print(
-            f"most requests in five seconds: {peak_before} before the upgrade, {peak_requests} after it",
-            flush=True,
-        )
-        self.assertLess(peak_requests, 35)
-        self.assertEqual(stored_state(), state_before)
-
-        self.shell("hyperverge diff -f exported/monitors --source api")
-
-        times = {}
-        for request in self.requests():
-            times.setdefault((request.monitor, request.region), []).append(request.at)
-        self.assertLess(max(b - a for series in times.values() for a, b in pairwise(series)), 61)
-        self.assertEqual(self.api.metric('hyperverge_ingest_rows_total{outcome="refused"}'), 0)

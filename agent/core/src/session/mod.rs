@@ -408,5 +408,6 @@ fn is_agent_rejection(code: RefusalCode) -> bool {
             | RefusalCode::TokenUnknown
             | RefusalCode::TokenExpired
             | RefusalCode::TokenUsed
+            | RefusalCode::UnsupportedVersion
     )
 }

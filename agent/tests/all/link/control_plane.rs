@@ -240,9 +240,11 @@ impl MockControlPlane {
                 Some(code) => vec![rejection_frame(code, 0, 0, true)],
                 None => vec![encode_frame(control_frame::Body::Enrolled(Enrolled::default()))],
             },
-            agent_frame::Body::Leaving(_)
-            | agent_frame::Body::TrustedKeys(_)
-            | agent_frame::Body::NextKey(_) => panic!("the Welcome did not offer that"),
+            agent_frame::Body::Leaving(_) => {
+                vec![encode_frame(control_frame::Body::Leaving(Default::default()))]
+            }
+            agent_frame::Body::TrustedKeys(_) => vec![],
+            agent_frame::Body::NextKey(_) => panic!("no test rotates the agent's key"),
             agent_frame::Body::Hello(hello) => {
                 state.hellos.push(hello.clone());
                 if let Some(code) = state.reject_hello_with {

@@ -7,7 +7,6 @@ use crate::session::{client, decode_response, not_found};
 use anyhow::Result;
 use hyperverge_api_types::{Agent, AgentSelection, AgentState};
 use serde::de::IgnoredAny;
-use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Selects agents by name or with filters.
@@ -35,12 +34,11 @@ pub(super) async fn run(selection: Selection, verb: &str, success_message: &str)
         (names, ids) = agents.into_iter().map(|agent| (agent.host_name, agent.id)).unzip();
     }
 
-    let _: IgnoredAny = match &ids[..] {
-        [] => return Err(not_found("no enrolled agent matches the filters").into()),
-        // Control planes up to 0.5.0 only have this endpoint.
-        [id] => client.post(&format!("agents/{id}/{verb}"), &json!({})).await?,
-        _ => client.post(&format!("agents/{verb}"), &AgentSelection { ids: ids.clone() }).await?,
-    };
+    if ids.is_empty() {
+        return Err(not_found("no enrolled agent matches the filters").into());
+    }
+    let selection = AgentSelection { ids };
+    let _: IgnoredAny = client.post(&format!("agents/{verb}"), &selection).await?;
     for name in names {
         print::line(&format!("{name}: {success_message}"));
     }
@@ -48,7 +46,7 @@ pub(super) async fn run(selection: Selection, verb: &str, success_message: &str)
     // The change has succeeded, so a failure to list the agents only costs the warning.
     let items = Filter::default().fetch(&client, None).await.unwrap_or_default();
     let agents: Vec<Agent> = decode_response(&items.into()).unwrap_or_default();
-    for region in regions_without_replacement(&agents, &ids) {
+    for region in regions_without_replacement(&agents, &selection.ids) {
         print::stderr_line(&format!(
             "Warning: region {region} has no other agent online, so its monitors can't move. Add \
              or resume an agent there before you stop a draining one."
@@ -74,14 +72,17 @@ fn regions_without_replacement<'a>(agents: &'a [Agent], ids: &[String]) -> BTree
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn draining_the_last_available_agent_of_a_region_is_reported() {
         let agent = |id: &str, region: &str, draining: bool| -> Agent {
             let at = "2027-01-01T00:00:00Z";
-            let fields = json!({ "id": id, "region": region, 
+            let fields = json!({ "id": id, "region": region,
                 "state": "enrolled", "host_name": id, "version": "0.6.0", "capabilities": [],
-                "enrolled_at": at, "last_heartbeat_at": at, "monitors": 0, "draining": draining });
+                "enrolled_at": at, "last_heartbeat_at": at, "monitors": 0, "draining": draining,
+                "ephemeral": false, "key_id": id, "old_keys": false, "status": "online",
+                "outdated": false });
             serde_json::from_value(fields).unwrap()
         };
         let agents = [agent("a", "eu", true), agent("b", "us", true), agent("c", "us", false)];

@@ -1,11 +1,11 @@
 //! `hyperverge agents list`, and the filters that it shares with `drain` and `resume`.
 
 use crate::client::{Client, Paginator};
+use crate::print;
 use crate::resource::{Resource, print_rows};
 use crate::session::{Output, client, decode_response, with_query};
 use anyhow::Result;
-use hyperverge_api_types::Agent;
-use hyperverge_control_core::fleet::natural_sort_key;
+use hyperverge_api_types::{Agent, AgentState};
 use serde_json::Value;
 
 #[derive(Debug, Default, clap::Args)]
@@ -18,7 +18,7 @@ pub(super) struct Filter {
     /// Filter by region.
     #[arg(long)]
     region: Option<String>,
-    /// Filter by version, such as 0.5.0.
+    /// Filter by version, such as 0.6.0.
     #[arg(long)]
     version: Option<String>,
     /// Only include agents that are older than the control plane.
@@ -55,19 +55,19 @@ pub(crate) struct Options {
 }
 
 pub(super) async fn run(Options { filter, sort, output, .. }: Options) -> Result<()> {
-    let items = filter.fetch(&client()?, sort.clone()).await?;
+    let sort = sort.or_else(|| output.is_table().then(|| "region".to_owned()));
+    let items = filter.fetch(&client()?, sort).await?;
     if !output.is_table() {
         output.print_if_structured(&Agent::list_document(items));
         return Ok(());
     }
 
-    let mut agents: Vec<Agent> = decode_response(&items.into())?;
-    // The default order is applied here, because control planes up to 0.5.0 reject `sort`.
-    if sort.is_none() {
-        agents.sort_by_cached_key(|agent| {
-            (natural_sort_key(&agent.region), natural_sort_key(&agent.host_name))
-        });
-    }
+    let agents: Vec<Agent> = decode_response(&items.into())?;
     print_rows(&agents);
+    for agent in agents.iter().filter(|agent| agent.state.is(AgentState::Enrolled)) {
+        if let Some(reason) = &agent.state_reason {
+            print::stderr_line(&format!("Warning: {} can't connect: {reason}.", agent.host_name));
+        }
+    }
     Ok(())
 }

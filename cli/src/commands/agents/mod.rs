@@ -53,14 +53,11 @@ fn format_status(agent: &Agent, is_terminal: bool) -> String {
         return agent.state.to_string();
     }
 
-    // Control planes up to 0.5.0 don't report a status.
-    let status = agent.status.parse().unwrap_or_else(|_| {
-        let is_connected = agent.last_heartbeat_at.is_some() && agent.lost_at.is_none();
-        AgentStatus::for_enrolled_agent(is_connected, agent.draining)
-    });
+    let Ok(status) = agent.status.parse::<AgentStatus>() else { return agent.status.clone() };
     let name =
         if status == AgentStatus::Online && !is_terminal { "enrolled" } else { status.as_str() };
     match status {
+        AgentStatus::Offline if agent.state_reason.is_some() => format!("{name}, needs upgrade"),
         AgentStatus::Offline if agent.draining => format!("{name}, draining"),
         AgentStatus::Online | AgentStatus::Offline if agent.old_keys => {
             format!("{name}, with old keys")

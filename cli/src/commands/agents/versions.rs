@@ -26,9 +26,7 @@ pub(super) async fn run(options: Options) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
 
-    let AgentVersions { items, canary_problems, .. } = decode_response(&response)?;
-    let problems = canary_problems
-        .context("this control plane is too old for --fail-if-worse. Upgrade it first")?;
+    let AgentVersions { items, canary_problems: problems, .. } = decode_response(&response)?;
     for problem in &problems {
         print::stderr_line(&format!("Don't roll out the latest version: {problem}"));
     }

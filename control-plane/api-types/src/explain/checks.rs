@@ -84,7 +84,6 @@ pub struct ConfirmationRound {
     pub region: String,
     /// True if the checks were requested to refresh the monitor's status rather than to confirm a
     /// new failure. `trigger` gives the reason.
-    #[serde(default)]
     pub is_recheck: bool,
     /// Why the checks were requested: `recheck` (the monitor is failing), `host_outage` (other
     /// monitors on its host are failing), `dependency` (a monitor that depends on it is failing) or

@@ -6,7 +6,7 @@ use crate::input::JsonBody;
 use hyperverge_protocol::json::{Draft, merge_problems};
 use serde_json::{Map, Value};
 
-/// How a patch is applied. New resources use `Merge`; released clients rely on the other styles.
+/// How a patch is applied. New resources use `Merge`; the other styles are documented API behaviour.
 #[derive(Clone, Copy)]
 pub(crate) enum PatchStyle {
     /// JSON merge patch (RFC 7396).

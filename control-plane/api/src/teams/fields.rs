@@ -16,8 +16,8 @@ pub(crate) fn parse_filter(text: Option<&str>) -> Result<Vec<String>, Problem> {
 
 /// Returns the value to store in a resource's `team` field.
 ///
-/// A complete request that omits the field keeps the stored team, because older clients don't know
-/// the field. A patched resource only lacks it if the patch removed it.
+/// A complete request that omits the field keeps the stored team, so that a file without teams
+/// doesn't remove ownership. A patched resource only lacks it if the patch removed it.
 pub(crate) fn resolve_owner(
     requested: Option<&str>,
     stored: Option<&String>,

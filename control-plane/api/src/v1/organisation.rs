@@ -120,7 +120,7 @@ fn respond(organisation: &Organisation) -> Result<Response, Problem> {
     versioned_response(organisation, revision(organisation), false)
 }
 
-/// Without required 2FA, only the name is hashed, so that older replicas compute the same ETag.
+/// Derives the ETag from the editable fields, because an organisation stores no revision.
 fn revision(organisation: &Organisation) -> i64 {
     content_revision(&organisation.name) + i64::from(organisation.require_second_factor)
 }

@@ -86,7 +86,7 @@ impl Resource for types::Region {
             name: region.name,
             revision: region.revision,
             created_at: region.created_at.into(),
-            updated_at: Some(region.updated_at.unwrap_or(region.created_at).into()),
+            updated_at: region.updated_at.unwrap_or(region.created_at).into(),
             first_agent_at: region.first_agent_at.map(Into::into),
             agents: region.agents,
             private: region.is_private,

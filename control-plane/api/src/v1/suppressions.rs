@@ -136,7 +136,7 @@ impl<V: SuppressionView> Resource for V {
                 ends_at: ApiTimestamp::from(ends_at),
                 created_by: row.created_by.as_uuid(),
                 created_at: ApiTimestamp::from(row.created_at),
-                updated_at: Some(row.updated_at.unwrap_or(row.created_at).into()),
+                updated_at: row.updated_at.unwrap_or(row.created_at).into(),
                 revision: row.revision,
             };
             let extras = KindSpecificFields {

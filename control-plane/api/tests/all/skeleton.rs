@@ -15,7 +15,7 @@ async fn unknown_path_and_wrong_method_return_problem_details() {
     assert_eq!(response.headers[CONTENT_TYPE], "application/problem+json");
     assert_eq!(problem["status"], 404);
     assert_eq!(problem["type"], "urn:hyperverge:problem:not-found");
-    assert_eq!(problem["detail"], "there is nothing at this path", "released CLIs compare it");
+    assert_eq!(problem["detail"], "there is nothing at this path");
     assert_eq!(problem["instance"], response.headers["x-request-id"].to_str().unwrap());
 
     let response = app.request(Method::PUT, "/auth/login", "", json!({})).await.assert_status(405);

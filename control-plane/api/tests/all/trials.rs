@@ -16,14 +16,13 @@ fn monitor_body() -> Value {
 async fn one_off_check_explains_why_region_is_unavailable() {
     let app = TestApp::new().await;
     let (organisation, token) = app.create_organisation().await;
-    for region in ["away", "old"] {
+    for region in ["away", "tcp-only"] {
         insert_enrolled_agent(&app, organisation, region).await;
     }
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
-    let sql =
-        "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"burst:1\",\"probe:http\"]'
-        WHERE region_id = (SELECT id FROM regions WHERE name = 'old')";
+    let sql = "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"probe:tcp\"]'
+        WHERE region_id = (SELECT id FROM regions WHERE name = 'tcp-only')";
     tx.execute(sql, params![now]).await.unwrap();
     tx.commit().await.unwrap();
 
@@ -31,10 +30,7 @@ async fn one_off_check_explains_why_region_is_unavailable() {
     let missing_region = |name, reason| json!({ "region": name, "why": reason });
     let missing = [
         missing_region("away", "no agent is online in this region"),
-        missing_region(
-            "old",
-            "this region's agents are too old to test an unsaved monitor; upgrade them",
-        ),
+        missing_region("tcp-only", "this region's agents lack the probe:http capability"),
     ];
     assert_eq!(result, json!({ "verdict": "unknown", "items": [], "missing": missing }));
 }

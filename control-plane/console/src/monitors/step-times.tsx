@@ -5,7 +5,7 @@ import { Glyph } from "../parts/glyph";
 import "./step-times.css";
 
 export function StepTimes({ details }: { details?: Details | null }): JSX.Element | null {
-  // Older agents report the durations as a single string.
+  // Results stored by early versions contain the durations as a single string.
   if (!details?.steps) {
     return details?.flow?.times ? <p class="step-times">{details.flow.times}</p> : null;
   }

@@ -25,7 +25,6 @@ const AGENT_STATE_BADGES: Record<string, [State, string]> = {
   pending: ["unknown", "waiting for settings"],
   failing: ["down", "failing"],
   offline: ["down", "offline"],
-  unsupported: ["degraded", "needs an upgrade"],
 };
 
 type FallbackDraft = Required<FallbackSettings>;

@@ -16,6 +16,7 @@ const AGENT_ACTIONS = {
 
 function describeAgentStatus(agent: Agent): [State, string] {
   if (agent.state !== "enrolled") return ["down", `${agent.state}: ${agent.state_reason ?? ""}`];
+  if (agent.state_reason) return ["down", agent.state_reason];
   if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
 
   const sinceHeartbeat = span(now() - Date.parse(agent.last_heartbeat_at));
@@ -37,9 +38,7 @@ function describeAgentStatus(agent: Agent): [State, string] {
 
 function credentialRotationReminder(agent: Agent, channels: FallbackChannel[]): string {
   const names = channels
-    .filter(({ agents }) =>
-      agents.some(({ id, state }) => id === agent.id && state !== "unsupported"),
-    )
+    .filter(({ agents }) => agents.some(({ id }) => id === agent.id))
     .map(({ name }) => name);
   return names.length > 0
     ? ` Afterwards, rotate the credentials of its fallback channels: ${names.join(", ")}.`

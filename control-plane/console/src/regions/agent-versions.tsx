@@ -20,7 +20,7 @@ export function VersionComparison({ data }: { data: AgentVersions }): JSX.Elemen
   );
   if (isCurrent) return null;
 
-  const problems = data.canary_problems ?? [];
+  const problems = data.canary_problems;
 
   return (
     <Card title="Versions">

@@ -5,10 +5,9 @@
 
 use super::slots::LEAD_TIME;
 use super::timing::{FirstCheck, Timing};
-use super::{Agent, Monitor, Slots};
+use super::{Monitor, Slots};
 use crate::ids::MonitorId;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::pacing::{Pacer, SPACING_MS};
 use std::collections::BTreeMap;
 
@@ -19,12 +18,6 @@ const TICK_TOLERANCE: TimeDelta = TimeDelta::from_millis(50);
 /// The bucket that all hosts share, so that importing thousands of hosts doesn't overload agents.
 const ALL_HOSTS: &str = "*";
 const ALL_HOSTS_SPACING_MS: i64 = 10;
-
-impl Agent {
-    pub(super) fn supports_first_check(&self) -> bool {
-        self.capabilities.contains(FIRST_CHECK_CAPABILITY)
-    }
-}
 
 /// The first checks of one plan.
 pub(super) struct FirstChecks {
@@ -48,28 +41,19 @@ impl FirstChecks {
     }
 
     /// Returns `timing` with an earlier first check, if the region needs one.
-    pub(super) fn expedite(&mut self, monitor: &Monitor, agent: &Agent, timing: Timing) -> Timing {
+    pub(super) fn expedite(&mut self, monitor: &Monitor, timing: Timing) -> Timing {
         let regular_at = timing.slots.due_at(timing.first_slot);
         let latest_at = match timing.first_check {
             FirstCheck::New { latest_at } => latest_at.map(|at| at.max(self.earliest_at)),
-            FirstCheck::Resumed if agent.supports_first_check() => None,
-            FirstCheck::Resumed | FirstCheck::Regular => return timing,
+            FirstCheck::Resumed => None,
+            FirstCheck::Regular => return timing,
         };
         let latest_at = latest_at.filter(|at| regular_at - *at > TICK_TOLERANCE);
         let turn = self.take_turn_before(monitor, latest_at.unwrap_or(regular_at - MIN_TIME_SAVED));
         let Some(due_at) = turn.or(latest_at) else { return timing };
 
-        if agent.supports_first_check() {
-            let slots = Slots { first_due_ms: Some(due_at), ..timing.slots };
-            return Timing { first_slot: timing.first_slot - 1, slots, ..timing };
-        }
-
-        // Older agents only follow the anchor. A later plan moves it to the monitor's phase.
-        let interval = timing.slots.interval_ms;
-        let slots = Slots::new(Timestamp::UNIX_EPOCH + due_at.rem_euclid(interval), interval)
-            .align_to_tick(1);
-        let first_slot = slots.first_after(due_at - TimeDelta::MILLISECOND);
-        Timing { first_slot, slots, is_spread: false, ..timing }
+        let slots = Slots { first_due_ms: Some(due_at), ..timing.slots };
+        Timing { first_slot: timing.first_slot - 1, slots, ..timing }
     }
 
     fn take_turn_before(&mut self, monitor: &Monitor, limit: Timestamp) -> Option<Timestamp> {

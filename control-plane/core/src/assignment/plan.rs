@@ -148,7 +148,7 @@ impl<'a> Planner<'a> {
                 (timing.first_slot - 1, timing)
             }
             _ => {
-                let timing = Timing::hand_over(current, assignee, successor, now);
+                let timing = Timing::hand_over(current, assignee, now);
                 (timing.first_slot - 1, timing)
             }
         };
@@ -167,7 +167,7 @@ impl<'a> Planner<'a> {
         timing: Timing,
         reason: Reason,
     ) {
-        let timing = self.first_checks.expedite(monitor, agent, timing);
+        let timing = self.first_checks.expedite(monitor, timing);
         self.plan.to_start.push(NewAssignment {
             monitor_id: monitor.id,
             region_id,

@@ -54,16 +54,14 @@ impl Timing {
         Self { first_check, ..Self::at_slot(first_slot, slots, ended.is_spread) }
     }
 
-    /// Moves the schedule from `assignee` to `successor`.
+    /// Moves the schedule from `assignee` to another agent.
     pub(super) fn hand_over(
         current: &CurrentAssignment,
         assignee: Option<&Agent>,
-        successor: Option<&Agent>,
         now: Timestamp,
     ) -> Self {
-        let keeps_first_check = current.is_first_check_pending(now)
-            && !current.is_too_far_ahead(now)
-            && successor.is_none_or(Agent::supports_first_check);
+        let keeps_first_check =
+            current.is_first_check_pending(now) && !current.is_too_far_ahead(now);
         let slots =
             if keeps_first_check { current.slots } else { current.slots.without_expedited_check() };
         let first_slot = handover_slot_after(slots, current.first_slot - 1, now);
@@ -115,8 +113,7 @@ impl Timing {
             slots.first_due_ms = Some(current.slots.due_at(first_slot));
         }
 
-        let is_supported = slots.first_due_ms.is_none() || agent.supports_first_check();
-        (is_supported && first_slot > current.first_slot).then(|| Self {
+        (first_slot > current.first_slot).then(|| Self {
             predecessor_complete_through: Some(complete_through),
             ..Self::at_slot(first_slot, slots, true)
         })

@@ -5,10 +5,6 @@ use crate::fleet::version_sort_key;
 use crate::ids::MonitorId;
 use crate::time::Timestamp;
 use hyperverge_protocol::monitor::{FEATURES, Kind};
-use hyperverge_protocol::{
-    ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRACE_CAPABILITY,
-    TRIAL_CAPABILITY,
-};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Agents with the same version and the same missing capabilities.
@@ -101,13 +97,7 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
 /// depends on the host rather than the version.
 fn find_missing_capabilities(agent: &Agent) -> Vec<&'static str> {
     let kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Heartbeat | Kind::Icmp));
-    let link_capabilities =
-        [ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY];
-    let capabilities = kinds
-        .map(Kind::capability)
-        .chain(FEATURES)
-        .chain(link_capabilities)
-        .chain([TRACE_CAPABILITY]);
+    let capabilities = kinds.map(Kind::capability).chain(FEATURES);
     capabilities.filter(|capability| !agent.capabilities.contains(*capability)).collect()
 }
 

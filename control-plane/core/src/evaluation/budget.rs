@@ -12,7 +12,6 @@ use crate::correlation::{RecentRound, Trigger};
 use crate::ids::{ConfirmationId, MonitorId, RegionId};
 use crate::pacing::endpoint_key;
 use crate::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::limits::MAX_CONFIRMATION_TTL;
 use hyperverge_protocol::pacing::check_cost;
 use std::collections::BTreeMap;
@@ -39,7 +38,6 @@ pub struct ConfirmationTarget {
     pub revision: i64,
     pub region_id: RegionId,
     pub agent_id: String,
-    pub capabilities: Vec<String>,
 }
 
 /// A new request for a round of extra checks.
@@ -128,7 +126,7 @@ impl ConfirmationBudget {
     ) -> ConfirmationCounts {
         let host = monitor.spec.connection_host();
         let counts = self.count(origin, Some(&host));
-        let max_checks = max_checks(max_failures, self.capable_agents(monitor).count());
+        let max_checks = max_checks(max_failures, self.current_agents(monitor).count());
         ConfirmationCounts {
             host_checks: counts.host_checks.saturating_add(max_checks),
             usual_checks: self.usual_checks.get(&host).copied().unwrap_or(0),
@@ -167,7 +165,7 @@ impl ConfirmationBudget {
         max_failures: u32,
         new_id: &mut dyn FnMut() -> ConfirmationId,
     ) -> Option<PlannedRound> {
-        let agents = self.capable_agents(monitor);
+        let agents = self.current_agents(monitor);
         let regions: Vec<(RegionId, String)> =
             agents.map(|target| (target.region_id, target.agent_id.clone())).collect();
         let (first_region, _) = regions.first()?;
@@ -213,14 +211,13 @@ impl ConfirmationBudget {
         (!is_cancelled).then_some(*last)
     }
 
-    /// Returns the monitor's agents that support extra checks.
-    fn capable_agents(
+    /// Returns the monitor's agents that run its current revision.
+    fn current_agents(
         &self,
         monitor: &MonitorWithRegions,
     ) -> impl Iterator<Item = &ConfirmationTarget> {
         self.targets.iter().filter(|target| {
             (target.monitor_id, target.revision) == (monitor.monitor_id, monitor.revision)
-                && target.capabilities.iter().any(|capability| capability == BURST_CAPABILITY)
         })
     }
 }

@@ -202,14 +202,16 @@ impl LivenessEvidence {
                     .find(|region| region.region_id == stored_region.region_id);
                 offline_region.and_then(|replayed_region| {
                     let region = if omitted > 0 { &stored_region } else { replayed_region };
+                    let condition = fleet::region_offline(
+                        stored_decision.subject,
+                        region,
+                        TimeDelta::ZERO,
+                        stored_decision.at,
+                    );
+                    let version = liveness.unsupported_version_in(region.region_id);
                     reconcile(
                         None,
-                        fleet::region_offline(
-                            stored_decision.subject,
-                            region,
-                            TimeDelta::ZERO,
-                            stored_decision.at,
-                        ),
+                        fleet::with_upgrade_advice(condition, version),
                         stored_decision.at,
                     )
                 })

@@ -17,6 +17,7 @@ use crate::notification::NoticeKind;
 use crate::recovery::{IncidentCloseReason, Observation, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_elapsed;
+use hyperverge_protocol::version::describe_unsupported_agent;
 
 /// The cause recorded for a quarantined agent's incident.
 const QUARANTINED: &str = "quarantined";
@@ -91,6 +92,17 @@ pub fn agent_offline(
          its checks"
     );
     offline_failure(summary, region, last_heartbeat_at).into()
+}
+
+/// Adds the reason to an offline alert, if an agent is rejected because of its version.
+pub fn with_upgrade_advice(
+    mut condition: Condition,
+    unsupported_version: Option<&str>,
+) -> Condition {
+    if let (Condition::Failing(failure), Some(version)) = (&mut condition, unsupported_version) {
+        failure.summary += &format!("; {}", describe_unsupported_agent(version));
+    }
+    condition
 }
 
 /// Builds the incident update for an agent that the control plane has quarantined.

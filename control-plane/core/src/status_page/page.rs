@@ -52,35 +52,28 @@ pub struct ComponentGroup {
 
 /// A service listed on a status page under its customer-facing name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredComponent", into = "StoredComponent")]
+#[serde(from = "StoredComponent")]
 pub struct Component {
     pub name: String,
     /// Names of the component's monitors. The component is disrupted when any of them is down.
     pub monitors: Vec<String>,
     pub state: ComponentStateOverride,
     /// Whether a monitor's warning makes the component degraded.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub show_warnings: bool,
 }
 
-/// The stored form of a [`Component`]. Older replicas can't read a page that contains the state
-/// `degraded`, so it is stored as `disrupted` with a flag.
-#[derive(Serialize, Deserialize)]
+/// Reads a stored [`Component`]. Versions up to 0.6.0 store the state `degraded` as `disrupted` with
+/// a flag.
+#[derive(Deserialize)]
 struct StoredComponent {
     name: String,
     monitors: Vec<String>,
     state: ComponentStateOverride,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     degraded: bool,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default)]
     show_warnings: bool,
-}
-
-impl From<Component> for StoredComponent {
-    fn from(Component { name, monitors, state, show_warnings }: Component) -> Self {
-        let degraded = state == ComponentStateOverride::Degraded;
-        let state = if degraded { ComponentStateOverride::Disrupted } else { state };
-        Self { name, monitors, state, degraded, show_warnings }
-    }
 }
 
 impl From<StoredComponent> for Component {
@@ -254,13 +247,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn degraded_component_is_stored_in_a_form_that_older_replicas_can_read() {
+    fn both_stored_forms_of_a_degraded_component_are_read() {
         let state = ComponentStateOverride::Degraded;
         let component =
             Component { name: "Shop".into(), monitors: Vec::new(), state, show_warnings: false };
         let stored = serde_json::to_value(&component).unwrap();
-        assert_eq!(stored["state"], "disrupted");
-        assert_eq!(serde_json::from_value::<Component>(stored).unwrap(), component);
+        assert_eq!(stored["state"], "degraded");
+
+        let flagged = serde_json::json!({ "name": "Shop", "monitors": [], "state": "disrupted", "degraded": true });
+        for stored in [stored, flagged] {
+            assert_eq!(serde_json::from_value::<Component>(stored).unwrap(), component);
+        }
     }
 
     #[test]

@@ -50,7 +50,7 @@ pub struct Update {
     pub state: PostState,
     pub text: String,
     /// Whether the maintenance was cancelled. Only valid with the `Resolved` state. This is a flag
-    /// rather than a state, because older clients expect a fixed set of states.
+    /// rather than a state, because the API documents a fixed set of states.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cancelled: bool,
     /// The incident's impact from this update onwards. `None` leaves the impact unchanged.

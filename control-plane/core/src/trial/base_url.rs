@@ -69,17 +69,17 @@ mod tests {
     }
 
     #[test]
-    fn base_url_override_with_redirects_requires_agent_support() {
-        let needs_capability = |spec: Value| {
+    fn base_url_override_confines_redirects() {
+        let confines_redirects = |spec: Value| {
             let spec = serde_json::from_value::<MonitorSpec>(retarget(spec).unwrap()).unwrap();
-            spec.required_capabilities().contains("http:redirects-within")
+            spec.http.redirects_within.is_some()
         };
         let flow = json!({ "steps": [{ "name": "a", "path": "/a" }] });
-        assert!(needs_capability(
+        assert!(confines_redirects(
             json!({ "kind": "flow", "target": "https://a.test", "flow": flow })
         ));
-        assert!(needs_capability(json!({ "target": "https://a.test" })));
-        assert!(!needs_capability(
+        assert!(confines_redirects(json!({ "target": "https://a.test" })));
+        assert!(!confines_redirects(
             json!({ "target": "https://a.test", "http": { "redirects": 0 } })
         ));
     }

@@ -7,7 +7,6 @@ use hyperverge_control_core::assignment::{
 };
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,11 +18,7 @@ pub(crate) fn region(n: u128) -> Region {
 }
 
 pub(crate) fn agent(n: u128, region: u128, health: Health, is_capable: bool) -> Agent {
-    let capabilities = if is_capable {
-        [CAPABILITY, FIRST_CHECK_CAPABILITY].map(str::to_owned).into()
-    } else {
-        [FIRST_CHECK_CAPABILITY.to_owned()].into()
-    };
+    let capabilities = is_capable.then(|| CAPABILITY.to_owned()).into_iter().collect();
     Agent {
         id: format!("agent-{n}"),
         region_id: RegionId::from_u128(100 + region),

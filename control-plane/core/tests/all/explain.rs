@@ -168,6 +168,7 @@ fn incident_close_and_region_offline_decisions_replay_identically() {
         last_heartbeat_at: Some(NOW - ms(heartbeat_age_ms)),
         lost_at: Some(NOW - ms(30_000)),
         is_quarantined: false,
+        unsupported_version: None,
         is_draining: false,
         is_ephemeral: false,
     };

@@ -6,7 +6,6 @@ use hyperverge_control_core::assignment::{
     CurrentAssignment, Health, Plan, PlannerInput, Slots, plan,
 };
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use std::collections::BTreeSet;
 
 const START: i64 = 1_700_000_000_000;
@@ -61,22 +60,17 @@ fn first_checks_share_one_pace_across_plans() {
 }
 
 #[test]
-fn monitors_created_together_end_up_spread_on_all_agent_versions() {
-    for supports_first_check in [true, false] {
-        let mut input = fleet(60, 60 * MINUTE);
-        for agent in input.agents.iter_mut().filter(|_| !supports_first_check) {
-            agent.capabilities.remove(FIRST_CHECK_CAPABILITY);
-        }
-        replan(&mut input, START);
-        let first_checks = Vec::from_iter(input.current.iter().map(first_check));
-        assert!(first_checks.iter().all(|at| *at < ts(START + 32_000)));
-        assert!(busiest_five_seconds(&first_checks) <= 45);
+fn monitors_created_together_end_up_spread() {
+    let mut input = fleet(60, 60 * MINUTE);
+    replan(&mut input, START);
+    let first_checks = Vec::from_iter(input.current.iter().map(first_check));
+    assert!(first_checks.iter().all(|at| *at < ts(START + 32_000)));
+    assert!(busiest_five_seconds(&first_checks) <= 45);
 
-        replan(&mut input, START + MINUTE);
-        assert!(busiest_five_seconds(&next_checks(&input, START + MINUTE)) <= 5);
-        let is_expedited = |current: &CurrentAssignment| current.slots.first_due_ms.is_some();
-        assert_eq!(input.current.iter().any(is_expedited), supports_first_check);
-    }
+    replan(&mut input, START + MINUTE);
+    assert!(busiest_five_seconds(&next_checks(&input, START + MINUTE)) <= 5);
+    let is_expedited = |current: &CurrentAssignment| current.slots.first_due_ms.is_some();
+    assert!(input.current.iter().any(is_expedited));
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub(super) async fn validate_rows(
     let mut accepted = AcceptedRows { rows: Vec::new(), missed_ranges: Vec::new(), rejected: 0 };
     let mut first_error = None;
     accepted.rows.reserve(batch.rows.len());
-    for row in redact_rows(tx, verified).await?.iter() {
+    for row in redact_rows(&verified.batch).iter() {
         let timestamped_row = reference_boot.map(|boot| boot.resolve_times(row, &validator));
         match validator.validate_row(timestamped_row.as_ref().unwrap_or(row)) {
             Ok(validated_row) => {

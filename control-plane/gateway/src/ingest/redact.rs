@@ -1,39 +1,26 @@
-//! Redacts the secrets that older agents leave in their results.
+//! Redacts the secrets in batches that an agent buffered before it was upgraded.
+//!
+//! Batches are immutable, so an upgraded agent delivers them as the earlier release wrote them. Its
+//! current version therefore says nothing about a batch, and only `ResultBatch::redacted` does.
 
-use super::verify::VerifiedBatch;
 use hyperverge_control_core::secrets::redact_cut_message;
-use hyperverge_control_store::{StoreError, Tx, agents};
-use hyperverge_protocol::REDACTION_CAPABILITY;
 use hyperverge_protocol::limits::MAX_MESSAGE_BYTES;
 use hyperverge_protocol::redaction::redact_row;
-use hyperverge_protocol::wire::ResultRow;
+use hyperverge_protocol::wire::{ResultBatch, ResultRow};
 use std::borrow::Cow;
 
 /// Returns the batch's rows with secrets redacted, so that they are safe to store.
-pub(super) async fn redact_rows<'a>(
-    tx: &mut Tx,
-    verified_batch: &'a VerifiedBatch,
-) -> Result<Cow<'a, [ResultRow]>, StoreError> {
-    let rows = &verified_batch.batch.rows;
-    if verified_batch.batch.redacted {
-        return Ok(Cow::from(rows));
+pub(super) fn redact_rows(batch: &ResultBatch) -> Cow<'_, [ResultRow]> {
+    if batch.redacted {
+        return Cow::from(&batch.rows);
     }
 
-    let mut may_have_truncated_secrets =
-        rows.iter().any(|row| redact_cut_message(&row.message).is_some());
-    if may_have_truncated_secrets
-        && let Some(agent) = agents::find(tx, &verified_batch.source.agent_id).await?
-    {
-        may_have_truncated_secrets =
-            !agent.capabilities.iter().any(|capability| capability == REDACTION_CAPABILITY);
-    }
-
-    let mut rows = rows.clone();
+    let mut rows = batch.rows.clone();
     for row in &mut rows {
-        if may_have_truncated_secrets && let Some(message) = redact_cut_message(&row.message) {
+        if let Some(message) = redact_cut_message(&row.message) {
             row.message = message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)].to_owned();
         }
         redact_row(row);
     }
-    Ok(Cow::from(rows))
+    Cow::from(rows)
 }

@@ -11,7 +11,8 @@ use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, Agent, AgentState, LaneCursor};
-use hyperverge_control_store::{StoreError, assignments};
+use hyperverge_control_store::{Store, StoreError, assignments};
+use hyperverge_protocol::version;
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
 use uuid::Uuid;
 
@@ -53,6 +54,10 @@ async fn try_admit(
         Ok(agent) => agent,
         Err(rejection) => return Ok(Err(rejection)),
     };
+    if version::is_unsupported(&hello.version) {
+        record_rejected_version(store, &agent, &hello.version).await?;
+        return Ok(Err(refusal::unsupported_version(&hello.version)));
+    }
     let key_check =
         agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
     if let Err(rejection) = key_check {
@@ -97,6 +102,22 @@ async fn try_admit(
     tx.commit().await?;
     divergence.log(&id);
     Ok(Ok(AdmittedAgent { boot: None, agent, session_id, lanes: lane_states(&lane_positions) }))
+}
+
+/// Stores the version of an agent that was downgraded, so that alerts and the API can explain why
+/// it is offline. Later attempts by the same version write nothing.
+async fn record_rejected_version(
+    store: &Store,
+    agent: &Agent,
+    version: &str,
+) -> Result<(), StoreError> {
+    if agent.version == version {
+        return Ok(());
+    }
+    let mut tx = store.begin().await?;
+    let now = tx.now().await?;
+    agents::set_version(&mut tx, agent.organisation_id, &agent.id, version, now).await?;
+    tx.commit().await
 }
 
 fn lane_states(positions: &[LaneCursor]) -> Vec<LaneState> {

@@ -21,10 +21,10 @@ use hyperverge_control_services::metrics::labels::Enrolment;
 use hyperverge_control_store::agents::Agent;
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::version::{self, BASELINE_CONTROL_PLANE_CAPABILITIES};
 use hyperverge_protocol::wire::{
     EnrollRequest, Enrolled, Hello, Refusal, RefusalCode, Welcome, agent_frame, control_frame::Body,
 };
-use hyperverge_protocol::{FALLBACK_CAPABILITY, KEYS_CAPABILITY, LEAVING_CAPABILITY};
 use quinn::VarInt;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -148,6 +148,10 @@ async fn handle_enrolment(
         record_result(Enrolment::Malformed);
         return Err(CloseReason::Rejected(refusal::malformed(&problem)));
     }
+    if version::is_unsupported(&request.version) {
+        record_result(Enrolment::Refused);
+        return Err(CloseReason::Rejected(refusal::unsupported_version(&request.version)));
+    }
     if let Some(retry_after) = gateway.token_throttle.retry_after(address, clock::monotonic()) {
         record_result(Enrolment::Throttled);
         let message = "too many invalid enrolment tokens from this IP address; try again later";
@@ -224,9 +228,7 @@ async fn run_session(
         region: agent.region.clone(),
         control_version: env!("CARGO_PKG_VERSION").into(),
         heartbeat_interval_ms: u32::try_from(HEARTBEAT_INTERVAL.as_millis()).unwrap_or(u32::MAX),
-        capabilities: [FALLBACK_CAPABILITY, KEYS_CAPABILITY, LEAVING_CAPABILITY]
-            .map(str::to_owned)
-            .into(),
+        capabilities: BASELINE_CONTROL_PLANE_CAPABILITIES.map(str::to_owned).into(),
     };
     let outcome = match send.write(Body::Welcome(welcome)).await {
         Err(error) => (CloseReason::from(error), send),

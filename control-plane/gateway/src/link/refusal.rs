@@ -6,6 +6,7 @@ use hyperverge_control_store::StoreError;
 use hyperverge_control_store::agents::AgentState;
 use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::version::describe_unsupported_agent;
 use hyperverge_protocol::wire::{Refusal, RefusalCode};
 use std::time::Duration;
 use tracing::error;
@@ -25,6 +26,12 @@ pub(super) fn busy(message: &str, retry_after: Duration) -> Refusal {
 /// Creates a rejection that identifies an invalid field and the rule it violates.
 pub(super) fn malformed(problem: &FieldProblem) -> Refusal {
     fatal(RefusalCode::Malformed, problem.to_string())
+}
+
+/// Creates the rejection for an agent that is older than the minimum version. Such an agent doesn't
+/// know the code, so it logs the message and reconnects, without discarding anything.
+pub(super) fn unsupported_version(version: &str) -> Refusal {
+    fatal(RefusalCode::UnsupportedVersion, describe_unsupported_agent(version))
 }
 
 /// Creates the rejection for a revoked or quarantined agent.

@@ -32,7 +32,6 @@ use hyperverge_control_base::keys::{Fingerprints, KeyChanges};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents;
-use hyperverge_protocol::ADDRESSES_CAPABILITY;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
     Envelope, Heartbeat, HeartbeatReply, Hello, LeavingReply, agent_frame, control_frame::Body,
@@ -55,7 +54,6 @@ pub(super) struct Session<'g> {
     in_flight: FuturesOrdered<BoxFuture<'static, Body>>,
     set_delivery: AssignmentDelivery,
     settings: watch::Receiver<Arc<Settings>>,
-    supports_address_updates: bool,
     key_changes: KeyChanges,
     trusted_keys: Fingerprints,
     /// IDs of the unfinished requests that this session has sent to the agent.
@@ -79,8 +77,6 @@ impl<'g> Session<'g> {
     ) -> Self {
         let set_delivery =
             AssignmentDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
-        let supports_address_updates =
-            hello.capabilities.iter().any(|capability| capability == ADDRESSES_CAPABILITY);
         let mut settings = gateway.shared.watch_settings();
         settings.mark_changed();
         let in_flight = FuturesOrdered::new();
@@ -96,7 +92,6 @@ impl<'g> Session<'g> {
             in_flight,
             set_delivery,
             settings,
-            supports_address_updates,
             key_changes: gateway.shared.keys.subscribe(),
             trusted_keys: admitted_agent.agent.trusted_keys.clone(),
             sent_orders,

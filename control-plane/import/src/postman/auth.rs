@@ -138,7 +138,7 @@ pub(super) fn apply(
         // Omit the header if the bearer token is empty, as Postman does.
         Auth::Bearer(token) if token.is_empty() => {}
         // A token with `{` refers to a variable or secret, whose value isn't known yet.
-        Auth::Bearer(token) if !token.contains('{') && !Auth::is_valid_bearer_token(&token) => {
+        Auth::Bearer(token) if !token.contains('{') && !Auth::is_rfc6750_token(&token) => {
             set_header(step, "Authorization", &format!("Bearer {token}"));
         }
         auth => {

@@ -69,8 +69,8 @@ pub(super) fn convert_websocket(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Websocket, &entry.url);
     let mut headers = convert_headers(entry, &mut draft);
 
-    // Pass credentials as an `Authorization` header, the only form that version 0.2.0 agents
-    // support.
+    // Pass credentials as an `Authorization` header, so that importing again doesn't change the
+    // monitors of an earlier import.
     let authorization = match convert_auth(entry, &mut draft) {
         Some(Auth::Bearer(token)) => Some(format!("Bearer {token}")),
         Some(Auth::Basic(Basic { username, password })) => {

@@ -50,7 +50,6 @@ struct OrganisationInputs {
 pub(super) struct AgentInputs {
     organisation: Arc<OrganisationInputs>,
     region: String,
-    supports_fallback: bool,
     assignments_version: Option<i64>,
     is_primary: bool,
     agent_name: String,
@@ -105,9 +104,7 @@ impl Snapshot {
             .channels
             .iter()
             .filter_map(|channel| Some((channel.id, channel.fallback.as_ref()?)))
-            .filter(|(_, settings)| {
-                agent.supports_fallback && settings.regions.contains(&agent.region)
-            })
+            .filter(|(_, settings)| settings.regions.contains(&agent.region))
             .collect()
     }
 
@@ -122,9 +119,8 @@ impl Snapshot {
         AgentInputs {
             organisation: self.settings.clone(),
             region: agent.region.clone(),
-            supports_fallback: agent.supports_fallback,
             assignments_version: agent.assignments_version,
-            is_primary: !peers.iter().any(|peer| peer.supports_fallback && peer.id < agent.id),
+            is_primary: !peers.iter().any(|peer| peer.id < agent.id),
             agent_name: if peers.is_empty() { String::new() } else { agent.host_name.clone() },
         }
     }

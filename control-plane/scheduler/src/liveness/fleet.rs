@@ -16,6 +16,7 @@ use hyperverge_control_store::assignments::{self, Fleet};
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_protocol::version::is_unsupported;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use tracing::{info, warn};
@@ -87,6 +88,7 @@ impl FleetState {
                 is_quarantined,
                 is_draining: agent.is_draining,
                 is_ephemeral: agent.is_ephemeral,
+                unsupported_version: Some(agent.version).filter(|version| is_unsupported(version)),
             }));
         }
 
@@ -219,6 +221,8 @@ impl PlanContext {
     ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region.region_id);
         let offline_condition = fleet::region_offline(&subject.name, region, group_wait, self.now);
+        let version = self.input.unsupported_version_in(region.region_id);
+        let offline_condition = fleet::with_upgrade_advice(offline_condition, version);
         let evidence = self.build_evidence(region.region_id, "silent", &json!(region));
         self.update_incident(
             tx,
@@ -236,7 +240,11 @@ impl PlanContext {
     ) -> Result<bool, StoreError> {
         let subject = self.region_subject(region_id);
         let offline_condition = |open_incident: Option<&OpenIncident>| {
-            Some(fleet::region_still_offline(&subject.name, open_incident?, self.now))
+            let condition = fleet::region_still_offline(&subject.name, open_incident?, self.now);
+            Some(fleet::with_upgrade_advice(
+                condition,
+                self.input.unsupported_version_in(region_id),
+            ))
         };
         self.update_incident(
             tx,
@@ -262,6 +270,8 @@ impl PlanContext {
             Some(since) => fleet::agent_offline(&name, &stored_agent.region, since, now),
             None => fleet::agent_quarantined(&name, &stored_agent.region, now),
         };
+        let version = Some(stored_agent.version.as_str()).filter(|version| is_unsupported(version));
+        let condition = fleet::with_upgrade_advice(condition, version);
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
         let evidence = self.build_evidence(stored_agent.region_id, "offline", &json!(agent));
         self.update_incident(

@@ -8,22 +8,14 @@ use serde_json::json;
 #[tokio::test]
 async fn response_warns_about_regions_with_outdated_agents() {
     on_both_databases(async |store| {
-        // The fixture's agent only supports basic HTTP checks, like agents from the first release.
+        // The fixture's agent supports HTTP checks, but has no feature capabilities.
         let api = ApiFixture::new(store, 1).await;
         let target = "https://shop.example/";
-        let login = json!({ "username": "u", "password": "p" });
+        let bearer = |token| json!({ "http": { "auth": { "bearer": token } } });
         for (name, spec, expected_warning) in [
             ("plain", json!({}), None),
-            (
-                "digest",
-                json!({ "http": { "auth": { "digest": login } } }),
-                Some("http:digest capability; upgrade the agents"),
-            ),
-            (
-                "share",
-                json!({ "warn": { "certificate_days": "25%" } }),
-                Some("certificate:share capability; upgrade the agents"),
-            ),
+            ("standard", bearer("abc"), None),
+            ("other", bearer("1|abc"), Some("http:bearer-ascii capability; upgrade the agents")),
             (
                 "ping",
                 json!({ "kind": "icmp", "target": "shop.example" }),

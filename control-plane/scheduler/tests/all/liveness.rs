@@ -342,3 +342,23 @@ async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn offline_alerts_say_that_the_agent_needs_an_upgrade() {
+    on_both_databases(async |store| {
+        let fixture = Fixture::new(store).await;
+        let process_id = clock::new_id();
+        let mut cursor = Cursor::default();
+        fixture.execute_sql("UPDATE agents SET version = '0.5.0'", params![]).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
+
+        for (offline_seconds, expected) in [(65, "is offline"), (400, "has had no agent online")] {
+            fixture.backdate_heartbeat(TimeDelta::from_secs(offline_seconds)).await;
+            run_once(&fixture.shared, process_id, &mut cursor).await.unwrap();
+            let summary = fixture.query_string(SELECT_REGION_INCIDENT).await.unwrap();
+            assert!(summary.contains(expected), "{summary}");
+            assert!(summary.contains("agent 0.5.0 is too old; upgrade it to 0.6.0"), "{summary}");
+        }
+    })
+    .await;
+}

@@ -163,7 +163,7 @@ async fn replacement_agent_does_not_inherit_faulty_agent_state() {
             public_key: successor_key.as_bytes(),
             region_id: region,
             host_name: "probe-2",
-            version: "0.1.0",
+            version: "0.6.0",
         };
         agents::enroll(&mut tx, &successor, now).await.unwrap();
 
@@ -362,7 +362,7 @@ async fn new_regions_without_active_agents_make_verdict_unknown() {
                 public_key: public_key.as_bytes(),
                 region_id,
                 host_name: region,
-                version: "0.1.0",
+                version: "0.6.0",
             };
             agents::enroll(&mut tx, &agent, now).await.unwrap();
         }

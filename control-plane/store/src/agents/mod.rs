@@ -17,6 +17,7 @@ use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::fleet::{self, AgentStatus};
 use hyperverge_control_core::ids::{AgentSessionId, EnrollmentTokenId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::version;
 
 pub use batches::{LockedLane, advance_watermarks, insert_batches, lock_lanes};
 pub use keys::{
@@ -30,7 +31,7 @@ pub use presence::{
     lock_processes, mark_distrusted, mark_offline, mark_online, mark_trusted, start_session,
 };
 pub use reports::{SessionReport, store_reports};
-pub use upgrades::list_upgrade_states;
+pub use upgrades::{list_upgrade_states, set_version};
 
 /// Whether an agent is allowed to connect and run checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -114,6 +115,15 @@ impl Agent {
             AgentState::Quarantined => AgentStatus::Quarantined,
             AgentState::Revoked => AgentStatus::Revoked,
         }
+    }
+
+    /// Returns why the control plane rejects the agent's connections, if it does.
+    pub fn rejection_reason(&self) -> Option<String> {
+        if self.state != AgentState::Enrolled {
+            return self.state_reason.clone();
+        }
+        version::is_unsupported(&self.version)
+            .then(|| version::describe_unsupported_agent(&self.version))
     }
 
     /// Returns `true` if the agent is still in service, and older than the control plane.

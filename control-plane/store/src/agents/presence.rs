@@ -60,8 +60,7 @@ pub async fn start_session(
                 WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
         WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
 
-    super::upgrades::record_version_change(tx, organisation_id, agent_id, hello.version, now)
-        .await?;
+    super::set_version(tx, organisation_id, agent_id, hello.version, now).await?;
 
     let capabilities = to_json_column("capabilities", &hello.capabilities)?;
     let values = params![
@@ -114,6 +113,7 @@ pub struct Heartbeat {
     pub lost_at: Option<Timestamp>,
     pub is_draining: bool,
     pub is_ephemeral: bool,
+    pub version: String,
 }
 
 /// Returns the last heartbeat of each agent in `state`, ordered by agent ID.
@@ -122,11 +122,11 @@ pub async fn list_heartbeats(
     organisation_id: OrganisationId,
     state: AgentState,
 ) -> Result<Vec<Heartbeat>, StoreError> {
-    const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral
-        FROM agents WHERE organisation_id = $1 AND state = $2 ORDER BY id";
+    const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral,
+        version FROM agents WHERE organisation_id = $1 AND state = $2 ORDER BY id";
     tx.fetch_as(SQL, params![organisation_id, state.as_str()], |row| {
         Ok(from_row!(row => Heartbeat {
-            get: id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral;
+            get: id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral, version;
         }))
     })
     .await

@@ -21,7 +21,7 @@ macro_rules! latest_result_at {
 ///
 /// A restarted agent runs checks before it connects, so the change is dated at the previous
 /// version's last result rather than `now`.
-pub(super) async fn record_version_change(
+pub async fn set_version(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -29,7 +29,7 @@ pub(super) async fn record_version_change(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = concat!(
-        "UPDATE agents SET version_since = COALESCE(",
+        "UPDATE agents SET version = $3, version_since = COALESCE(",
         latest_result_at!(),
         ", $4) WHERE organisation_id = $1 AND id = $2 AND version <> $3"
     );

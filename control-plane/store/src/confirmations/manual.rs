@@ -1,16 +1,13 @@
 //! On-demand checks requested by users.
 //!
-//! For compatibility with older agents, these are stored as confirmation checks with no failing
-//! region or agent. They never delay the confirmation of a real failure.
+//! Agents run these like confirmation checks, so they are stored as such, with no failing region or
+//! agent. They never delay the confirmation of a real failure.
 
-use super::{
-    ConfirmationTarget, NewConfirmation, RoundOutcome, confirmation_targets, start_rounds,
-};
+use super::{NewConfirmation, RoundOutcome, confirmation_targets, start_rounds};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_protocol::BURST_CAPABILITY;
 use std::collections::BTreeMap;
 
 /// Returns the number of checks that the organisation's users requested after `since`.
@@ -55,14 +52,10 @@ async fn find_or_start_round(
         return row.get("id");
     }
 
-    let is_eligible = |target: &ConfirmationTarget| {
-        target.revision == round.revision
-            && target.capabilities.iter().any(|name| name == BURST_CAPABILITY)
-    };
     let targets = confirmation_targets(tx, organisation_id, Vec::from([round.monitor_id])).await?;
     let regions: Vec<(RegionId, String)> = targets
         .into_iter()
-        .filter(is_eligible)
+        .filter(|target| target.revision == round.revision)
         .map(|target| (target.region_id, target.agent_id))
         .collect();
     if !regions.is_empty() {

@@ -142,8 +142,7 @@ pub async fn confirmation_targets(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<ConfirmationTarget>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id,
-            g.capabilities
+    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id
         FROM assignments a JOIN agents g
             ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.state = 'enrolled'
@@ -152,7 +151,6 @@ pub async fn confirmation_targets(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
         Ok(from_row!(row => ConfirmationTarget {
             get: monitor_id, revision, region_id, agent_id;
-            json: capabilities;
         }))
     })
     .await

@@ -40,7 +40,6 @@ pub enum AgentReadiness {
     /// The agent's latest message failed with this error.
     Failing(String),
     Offline,
-    Unsupported,
 }
 
 impl ChannelCoverage {
@@ -93,8 +92,6 @@ impl ChannelCoverage {
         let latest_message = self.messages.iter().find(|message| message.agent_id == agent.id);
         let readiness = if !agent.is_online {
             AgentReadiness::Offline
-        } else if !agent.supports_fallback {
-            AgentReadiness::Unsupported
         } else if held.is_none_or(|held| held.revision != self.channel.revision) {
             AgentReadiness::Pending
         } else {

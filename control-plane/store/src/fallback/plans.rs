@@ -3,10 +3,9 @@
 use crate::agents::AgentState;
 use crate::channels::Channel;
 use crate::confirmations::{OpenOrder, OrderKind};
-use crate::{Row, StoreError, Tx, damage, from_row, params, to_json_column};
+use crate::{StoreError, Tx, damage, from_row, params, to_json_column};
 use hyperverge_control_base::keys::{Fingerprints, Keys};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
-use hyperverge_protocol::FALLBACK_CAPABILITY;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
@@ -19,7 +18,6 @@ pub struct PlanHolder {
     pub region: String,
     pub state: AgentState,
     pub is_online: bool,
-    pub supports_fallback: bool,
     pub trusted_keys: Fingerprints,
     /// Changes whenever one of the agent's monitors does.
     pub assignments_version: Option<i64>,
@@ -64,7 +62,7 @@ pub async fn list_holders(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<PlanHolder>, StoreError> {
-    const SQL: &str = "SELECT a.id, a.host_name, r.name AS region, a.state, a.capabilities,
+    const SQL: &str = "SELECT a.id, a.host_name, r.name AS region, a.state,
             a.trusted_keys, s.content_version AS assignments_version,
             (a.last_heartbeat_at IS NOT NULL AND a.lost_at IS NULL AND NOT a.has_left) AS is_online,
             CASE WHEN p.version > p.accepted_version THEN p.version ELSE p.accepted_version END
@@ -82,15 +80,9 @@ pub async fn list_holders(
             get: id, host_name, region, is_online, assignments_version, plan_version, content_hash;
             parse: state, trusted_keys;
             json: held_channels;
-            .. supports_fallback: supports_fallback(row)?,
         }))
     })
     .await
-}
-
-fn supports_fallback(agent: &Row) -> Result<bool, StoreError> {
-    let capabilities: Vec<String> = agent.json("capabilities")?;
-    Ok(capabilities.iter().any(|capability| capability == FALLBACK_CAPABILITY))
 }
 
 /// Stores the agent's plan, unless a newer one is already stored.
@@ -121,7 +113,7 @@ pub async fn list_open_orders(
     keys: &Keys,
     agent_ids: Vec<String>,
 ) -> Result<Vec<OpenOrder>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT p.id, p.agent_id, p.sealed_envelope, a.capabilities
+    let sql = crate::in_list_sql!(tx, "SELECT p.id, p.agent_id, p.sealed_envelope
         FROM fallback_plans p JOIN agents a
             ON a.organisation_id = p.organisation_id AND a.id = p.agent_id
         WHERE p.sealed_envelope IS NOT NULL AND a.state = 'enrolled' AND p.agent_id ", texts "$1", "");
@@ -129,11 +121,6 @@ pub async fn list_open_orders(
     for row in tx.fetch_all(sql, params![agent_ids]).await? {
         let agent_id: String = row.get("agent_id")?;
         let ciphertext: Vec<u8> = row.get("sealed_envelope")?;
-        // The agent may have been downgraded since the plan was stored.
-        if !supports_fallback(&row)? {
-            continue;
-        }
-
         let id = row.get("id")?;
         match keys.decrypt(encryption_context(&agent_id).as_bytes(), &ciphertext) {
             Ok(envelope) => {

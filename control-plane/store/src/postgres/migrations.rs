@@ -4,7 +4,7 @@
 //! The advisory lock uses the same ID as sqlx's session lock, so it also excludes processes that
 //! migrate using sqlx directly.
 
-use crate::older::{ENCRYPTION_MIGRATION_VERSION, UpgradeWaiter};
+use crate::older::{MINIMUM_SCHEMA_VERSION, UpgradeWaiter};
 use crate::{StoreError, migrator};
 use sqlx::migrate::MigrateError;
 use sqlx::postgres::PgConnectOptions;
@@ -44,6 +44,7 @@ pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
         MigrateError::Execute(error) => error.into(),
         other => StoreError::Migrate(other),
     })?;
+    exclude_unsupported_versions(&mut tx).await?;
 
     sqlx::raw_sql(DEALLOCATE_ALL).execute(&mut *tx).await?;
     tx.commit().await?;
@@ -65,6 +66,16 @@ async fn are_newer_migrations_compatible(
     let table_exists: bool =
         sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
     Ok(table_exists && sqlx::query_scalar(SQL).bind(latest_version).fetch_one(connection).await?)
+}
+
+/// Stops control planes before the minimum version from starting, by removing the `compatible` mark
+/// from a migration that they lack. Supported versions contain that migration, so they ignore its
+/// mark.
+async fn exclude_unsupported_versions(connection: &mut PgConnection) -> sqlx::Result<()> {
+    const SQL: &str = "UPDATE _sqlx_migrations
+        SET description = regexp_replace(description, ' compatible$', '')
+        WHERE version = $1 AND description LIKE '% compatible'";
+    sqlx::query(SQL).bind(MINIMUM_SCHEMA_VERSION).execute(connection).await.map(drop)
 }
 
 /// Waits until no older control plane is using the database. Any that start in the meantime block
@@ -89,7 +100,7 @@ async fn wait_for_older_processes(connection: &mut PgConnection) -> Result<(), S
         return Ok(());
     }
     let version: i64 = sqlx::query_scalar(SELECT_VERSION).fetch_one(&mut *connection).await?;
-    if !(1..ENCRYPTION_MIGRATION_VERSION).contains(&version) {
+    if !(1..MINIMUM_SCHEMA_VERSION).contains(&version) {
         return Ok(());
     }
 

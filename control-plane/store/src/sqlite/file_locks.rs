@@ -6,7 +6,7 @@
 
 use crate::StoreError;
 use crate::migrator::outdated_sqlite_version;
-use crate::older::{ENCRYPTION_MIGRATION_VERSION, UpgradeWaiter};
+use crate::older::{MINIMUM_SCHEMA_VERSION, UpgradeWaiter};
 use rustix::process::{Flock, FlockType, fcntl_getlk};
 use sqlx::sqlite::SqliteConnectOptions;
 use std::fs::File;
@@ -21,14 +21,14 @@ pub fn find_lock_holder(file: &File) -> io::Result<Option<String>> {
     Ok(lock.map(|lock| lock.pid.map_or("another process".into(), |pid| format!("process {pid}"))))
 }
 
-/// Waits until no control plane of an older version has the file open.
+/// Waits until no control plane before the minimum version has the file open.
 pub(super) async fn wait_for_older_processes(
     options: &SqliteConnectOptions,
 ) -> Result<(), StoreError> {
     let path = options.get_filename();
     let open_error = |error: io::Error| StoreError::Open(error.into());
     let mut waiter = UpgradeWaiter::new();
-    while predates_encryption(path).await? {
+    while predates_minimum_version(path).await? {
         let file = File::options().read(true).write(true).open(path).map_err(open_error)?;
         let Some(holder) = find_lock_holder(&file).map_err(open_error)? else { return Ok(()) };
         drop(file);
@@ -37,8 +37,8 @@ pub(super) async fn wait_for_older_processes(
     Ok(())
 }
 
-/// Returns `true` if the database has a schema from before secrets were encrypted.
-async fn predates_encryption(file: &Path) -> Result<bool, StoreError> {
+/// Returns `true` if the database has a schema from before the minimum version.
+async fn predates_minimum_version(file: &Path) -> Result<bool, StoreError> {
     let version = outdated_sqlite_version(file).await.map_err(StoreError::Open)?;
-    Ok(version.is_some_and(|version| version < ENCRYPTION_MIGRATION_VERSION))
+    Ok(version.is_some_and(|version| version < MINIMUM_SCHEMA_VERSION))
 }

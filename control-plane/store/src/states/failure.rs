@@ -1,7 +1,7 @@
 //! Encodes the `failure` column of `region_states`.
 //!
-//! During a rolling upgrade, older replicas update a row's message but not its failure details.
-//! The details are therefore stored with the message's checksum, and ignored if it no longer matches.
+//! The details are stored with the checksum of the row's message, and ignored if it doesn't match.
+//! Stored rows have this format, and 0.6.0 replicas require it.
 
 use crate::damage;
 use hyperverge_control_core::correlation::StateRow;

@@ -5,7 +5,6 @@ use crate::{StoreError, Tx, assignments, from_row, params, results};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::trace::{CONNECT_FAILURES, is_connect_failure};
-use hyperverge_protocol::TRACE_CAPABILITY;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
@@ -30,7 +29,6 @@ pub struct TraceSource {
     /// Whether the latest check failed to connect.
     pub is_failing: bool,
     pub is_online: bool,
-    pub supports_tracing: bool,
 }
 
 impl TraceSource {
@@ -38,9 +36,6 @@ impl TraceSource {
     pub fn unavailable_reason(&self) -> Option<&'static str> {
         match self {
             Self { is_online: false, .. } => Some("the agent is offline"),
-            Self { supports_tracing: false, .. } => {
-                Some("this agent version does not support traceroute; upgrade the agent")
-            }
             Self { address: None, .. } => {
                 Some("the latest check did not try to connect to an IP address")
             }
@@ -76,16 +71,12 @@ pub async fn load_sources(
     let mut sources_by_monitor: BTreeMap<MonitorId, Vec<TraceSource>> = BTreeMap::new();
     for ((monitor_id, _), check) in results::load_current(tx, organisation_id, monitor_ids).await? {
         let agent = agents.iter().find(|agent| agent.id == check.assigned_agent);
-        let capabilities = agent.iter().flat_map(|agent| &agent.capabilities);
         sources_by_monitor.entry(monitor_id).or_default().push(TraceSource {
             region: check.region,
             agent_id: check.assigned_agent,
             address: check.address.filter(|address| address.parse::<SocketAddr>().is_ok()),
             is_failing: is_connect_failure(check.reason.as_deref()),
             is_online: agent.is_some_and(|agent| agent.is_online()),
-            supports_tracing: capabilities
-                .into_iter()
-                .any(|capability| capability == TRACE_CAPABILITY),
         });
     }
     Ok(sources_by_monitor)

@@ -26,8 +26,8 @@ pub(crate) fn check(
             problems.require(
                 Auth::is_valid_bearer_token(token),
                 &format!("{path}.bearer"),
-                "must be the token without the Bearer prefix: 1 to 4096 letters, digits and \
-                 -._~+/=; send any other token in an Authorization header",
+                "must be the token without the Bearer prefix: 1 to 4096 visible ASCII characters, \
+                 without spaces, `{{` or `${`",
             );
         }
     }

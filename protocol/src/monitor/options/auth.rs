@@ -23,9 +23,18 @@ pub enum Auth {
 }
 
 impl Auth {
-    /// Returns `true` if `token` matches the `b64token` grammar (RFC 6750, section 2.1), as
-    /// [`Auth::Bearer`] requires.
-    pub fn is_valid_bearer_token(token: &str) -> bool {
+    /// Returns `true` if [`Auth::Bearer`] accepts `token`: any visible ASCII, except for `{{` and
+    /// `${`, which indicate a placeholder or variable that wasn't expanded.
+    pub(crate) fn is_valid_bearer_token(token: &str) -> bool {
+        (1..=crate::limits::MAX_CREDENTIAL_BYTES).contains(&token.len())
+            && token.bytes().all(|byte| byte.is_ascii_graphic())
+            && !token.contains("{{")
+            && !token.contains("${")
+    }
+
+    /// Returns `true` if `token` matches the `b64token` grammar (RFC 6750, section 2.1). Every
+    /// supported agent accepts such a token, whereas others need a capability.
+    pub fn is_rfc6750_token(token: &str) -> bool {
         (1..=crate::limits::MAX_CREDENTIAL_BYTES).contains(&token.len())
             && token.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~+/=".contains(&b))
     }
@@ -40,11 +49,6 @@ impl Auth {
         first.into_iter().chain(second).map(String::as_str)
     }
 
-    #[deprecated(note = "renamed to `templates`")]
-    pub fn texts(&self) -> impl Iterator<Item = &str> {
-        self.templates()
-    }
-
     /// Returns a copy with each `{{name}}` in [`Self::templates`] replaced by `lookup(name)`.
     #[must_use]
     pub fn expand_placeholders(&self, lookup: impl Fn(&str) -> String) -> Self {
@@ -56,11 +60,6 @@ impl Auth {
             Self::Bearer(token) => Self::Bearer(expand_template(token, lookup)),
             other => other.clone(),
         }
-    }
-
-    #[deprecated(note = "renamed to `expand_placeholders`")]
-    pub fn filled(&self, lookup: impl Fn(&str) -> String) -> Self {
-        self.expand_placeholders(lookup)
     }
 }
 

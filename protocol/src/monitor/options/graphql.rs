@@ -73,11 +73,6 @@ impl HttpOptions {
         }
         Cow::Owned(expanded_options)
     }
-
-    #[deprecated(note = "renamed to `expand_graphql`")]
-    pub fn as_sent(&self) -> Cow<'_, Self> {
-        self.expand_graphql()
-    }
 }
 
 #[cfg(test)]

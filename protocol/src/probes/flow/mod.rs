@@ -161,10 +161,6 @@ fn uses_tls(spec: &MonitorSpec) -> bool {
     urls.any(|url| url.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:")))
 }
 
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::{MAX_CAPTURES_PER_STEP as TAKEN, MAX_FLOW_STEPS as STEPS};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -31,22 +31,12 @@ impl PathHash {
         Self(hash.finalize().into())
     }
 
-    #[deprecated(note = "renamed to `join`")]
-    pub fn around(self, inner: Self) -> Self {
-        self.join(inner)
-    }
-
     /// Returns the hash of the field `name` under this path.
     pub fn child(self, name: &str) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
         hash.update(name);
         Self(hash.finalize().into())
-    }
-
-    #[deprecated(note = "renamed to `child`")]
-    pub fn within(self, name: &str) -> Self {
-        self.child(name)
     }
 }
 
@@ -99,10 +89,3 @@ pub fn sort_and_dedup(mut spans: Vec<Span>) -> Vec<Span> {
     });
     spans
 }
-
-// Aliases that keep code written for earlier releases compiling.
-#[doc(hidden)]
-pub use self::{
-    PathHash as Place, redact_spans as redacted, replace_spans as replaced,
-    sort_and_dedup as in_order,
-};

@@ -16,7 +16,6 @@ use hyperverge_control_core::evaluation::{
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::ConfirmationOrder;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultBatch;
 use std::collections::{BTreeMap, BTreeSet};
@@ -247,7 +246,6 @@ fn load_targets(
             revision: assignment.revision,
             region_id: topology.regions[*region].id,
             agent_id: topology.agents[assignment.agent].name.clone(),
-            capabilities: vec![BURST_CAPABILITY.to_owned()],
         })
     });
     targets.collect()

@@ -18,7 +18,6 @@ use hyperverge_control_core::liveness::{self, Settings};
 use hyperverge_control_core::overload::DELAYED_RESULT_THRESHOLD;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -43,6 +42,7 @@ pub(super) fn update_liveness(
         last_heartbeat_at: db.heartbeats.get(&index).map(|heartbeat| heartbeat.received_at),
         lost_at: db.offline_since.get(&index).copied(),
         is_quarantined: false,
+        unsupported_version: None,
         is_draining: false,
         is_ephemeral: false,
     });
@@ -210,8 +210,7 @@ pub(super) fn plan_assignments(
 }
 
 fn load_planner_input(db: &Database, topology: &Topology) -> assignment::PlannerInput {
-    let capabilities =
-        Kind::ALL.iter().map(|kind| kind.capability()).chain([FIRST_CHECK_CAPABILITY]);
+    let capabilities = Kind::ALL.iter().map(|kind| kind.capability());
     let agents = (0..topology.agents.len()).map(|index| assignment::Agent {
         id: topology.agents[index].name.clone(),
         region_id: topology.regions[topology.agents[index].region].id,

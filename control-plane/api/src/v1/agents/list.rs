@@ -28,8 +28,8 @@ pub(super) struct AgentQuery {
     status: Option<String>,
     /// Filters by region name.
     region: Option<String>,
-    /// Filters by version, such as `0.5` or `0.5.0`.
-    #[param(example = "0.5.0")]
+    /// Filters by version, such as `0.6` or `0.6.0`.
+    #[param(example = "0.6.0")]
     version: Option<String>,
     /// Filters by whether the agent is older than the control plane.
     outdated: Option<bool>,
@@ -115,7 +115,7 @@ fn parse_statuses(field: &str, text: Option<&str>) -> Result<BTreeSet<AgentStatu
 }
 
 /// Returns `true` if `filter` is the version or its leading numbers. A package revision, as in
-/// `0.5.0-1`, is ignored.
+/// `0.6.0-1`, is ignored.
 fn matches_version(version: &str, filter: &str) -> bool {
     let package = filter.rsplit_once('-').filter(|(_, revision)| revision.parse::<u32>().is_ok());
     let filter = package.map_or(filter, |(release, _)| release);

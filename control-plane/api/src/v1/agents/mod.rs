@@ -33,6 +33,7 @@ async fn to_response(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreErr
     Ok(types::Agent {
         status: agent.status().to_string(),
         outdated: agent.is_outdated(),
+        state_reason: agent.rejection_reason(),
         old_keys: has_old_keys,
         key_id: agent.key_id.unwrap_or_else(|| agent.id.clone()),
         monitors: assignments::count_for_agent(tx, agent.organisation_id, &agent.id).await?,
@@ -45,7 +46,6 @@ async fn to_response(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreErr
             AgentState::Quarantined => types::AgentState::Quarantined,
             AgentState::Revoked => types::AgentState::Revoked,
         }),
-        state_reason: agent.state_reason,
         host_name: agent.host_name,
         version: agent.version,
         capabilities: agent.capabilities,

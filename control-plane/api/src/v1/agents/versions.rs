@@ -3,12 +3,13 @@
 use crate::caller::Viewer;
 use crate::install::Installer;
 use crate::limits::{MAX_VERSION_REPORT_FAILURES, MAX_VERSION_REPORT_MONITORS};
+use crate::v1::monitors::capabilities::load_requirements;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::assignment::{
-    Health, Monitor, VersionInput, VersionedAgent, compare_versions, find_canary_problems,
+    Health, VersionInput, VersionedAgent, compare_versions, find_canary_problems,
 };
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{agents, assignments, monitors};
@@ -31,6 +32,9 @@ pub(super) async fn versions(
     let results =
         assignments::list_for_failing_monitors(&mut tx, organisation, MAX_VERSION_REPORT_FAILURES)
             .await?;
+    let redacted_specs: Vec<_> = specs.iter().map(|(id, monitor)| (*id, &*monitor.spec)).collect();
+    let monitors =
+        load_requirements(&mut tx, &api.shared.keys, organisation, &redacted_specs).await?;
     drop(tx);
 
     let agents: Vec<_> = fleet
@@ -45,8 +49,6 @@ pub(super) async fn versions(
             })
         })
         .collect();
-    let monitors: Vec<_> =
-        specs.iter().map(|(id, monitor)| Monitor::from_spec(*id, 0, &monitor.spec)).collect();
     let input = VersionInput {
         agents: &agents,
         regions: &fleet.regions,
@@ -84,7 +86,7 @@ pub(super) async fn versions(
     Ok(Json(types::AgentVersions {
         control_plane,
         items: items.collect(),
-        canary_problems: Some(canary_problems.iter().map(ToString::to_string).collect()),
+        canary_problems: canary_problems.iter().map(ToString::to_string).collect(),
         upgrade_command,
     }))
 }

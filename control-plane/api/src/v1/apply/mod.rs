@@ -15,7 +15,7 @@ mod windows;
 
 use crate::admission::RequestMemory;
 use crate::caller::Viewer;
-use crate::input::{Params, query_pairs};
+use crate::input::Params;
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
 use crate::resource::{Context, IssuedSecret};
 use crate::{Api, Problem, body};
@@ -83,13 +83,6 @@ async fn apply(
     Viewer(caller): Viewer,
     request: Request,
 ) -> Result<Response, Problem> {
-    // Ignoring these would apply changes that the client only meant to preview or to guard.
-    for (name, _) in query_pairs(request.uri()) {
-        if name == "dry_run" || name == "strict" {
-            return Err(Problem::invalid_field(name, "must be in the body, not in the URL"));
-        }
-    }
-
     let Params(ApplyQuery { managed }) = Params::from_uri(request.uri())?;
     let is_managed = managed.unwrap_or(true);
 

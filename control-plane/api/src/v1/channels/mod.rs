@@ -124,7 +124,7 @@ impl Resource for types::Channel {
             failing_since: channel.failing_since.map(ApiTimestamp::from),
             revision: channel.revision,
             created_at: ApiTimestamp::from(channel.created_at),
-            updated_at: Some(channel.updated_at.unwrap_or(channel.created_at).into()),
+            updated_at: channel.updated_at.unwrap_or(channel.created_at).into(),
         };
         Ok(rows.into_iter().map(to_response).collect())
     }

@@ -1,6 +1,6 @@
 //! Endpoints for managing monitors, reading their states and results, and running on-demand checks.
 
-mod capabilities;
+pub(super) mod capabilities;
 mod check;
 mod create;
 mod delete;
@@ -221,8 +221,11 @@ impl Writable for types::Monitor {
         if !saved.is_changed {
             return Ok(Vec::new());
         }
+        let keys = &ctx.api.shared.keys;
+        let id = MonitorId::from_uuid(saved.view.id);
         let mut warnings =
-            capabilities::collect_warnings(ctx.tx, ctx.organisation, &saved.view.spec).await?;
+            capabilities::collect_warnings(ctx.tx, keys, ctx.organisation, id, &saved.view.spec)
+                .await?;
         warnings.extend(referrers::team_warnings(ctx, saved).await?);
         Ok(warnings)
     }

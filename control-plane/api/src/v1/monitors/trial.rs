@@ -27,7 +27,6 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::assignments::{self, Fleet};
 use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, monitors};
-use hyperverge_protocol::TRIAL_CAPABILITY;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::pacing::check_cost;
 use std::collections::BTreeSet;
@@ -191,24 +190,13 @@ pub(super) fn select_agents(
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
             let missing_capability =
                 monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned);
-            let is_outdated = !capabilities.contains(TRIAL_CAPABILITY);
-            (
-                missing_capability.or_else(|| is_outdated.then(|| TRIAL_CAPABILITY.to_owned())),
-                agent.distrusted,
-                agent,
-            )
+            (missing_capability, agent.distrusted, agent)
         });
 
         match candidates.min_by_key(|(missing_capability, is_distrusted, _)| {
             (missing_capability.clone(), *is_distrusted)
         }) {
             Some((None, _, agent)) => agents.push((name.clone(), agent.id.clone())),
-            Some((Some(capability), ..)) if capability == TRIAL_CAPABILITY => {
-                missing_regions.push(missing_region(
-                    name.clone(),
-                    "this region's agents are too old to test an unsaved monitor; upgrade them",
-                ));
-            }
             Some((Some(capability), ..)) => {
                 missing_regions.push(missing_region(
                     name.clone(),

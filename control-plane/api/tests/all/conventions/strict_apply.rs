@@ -182,3 +182,22 @@ async fn dry_run_in_query_string_is_rejected() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn write_with_an_unknown_query_parameter_changes_nothing() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let body = json!({ "source": "git", "resources": [monitor("shop")] });
+        client.post("/apply?strict=true", &body).expect(422).await;
+        client.post("/apply?managed=false", &body).expect(200).await;
+
+        let problem = client.delete("/monitors/shop?force=true").expect(422).await.json();
+        assert_eq!(problem["errors"][0]["field"], "force", "{problem}");
+        client.get("/monitors/shop").expect(200).await;
+
+        let rename = json!({ "name": "Acme" });
+        client.patch("/organisation?mrege=true", &rename).expect(422).await;
+        client.patch("/organisation?merge=true", &rename).expect(200).await;
+    })
+    .await;
+}

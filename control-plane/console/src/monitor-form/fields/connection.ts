@@ -22,8 +22,7 @@ export const showOnlyWithTls = (fields: FieldDefinition[]): FieldDefinition[] =>
 
 export const TLS_FIELDS: FieldDefinition[] = showOnlyWithTls([
   {
-    // HTTP monitors store this setting as `http.verify`, because older agents don't support
-    // `tls.verify`.
+    // `http.verify` has the same effect, and monitors from the CLI or an import may use it.
     path: "tls.verify",
     otherPaths: ["http.verify"],
     label: "Verify the TLS certificate",
@@ -32,7 +31,7 @@ export const TLS_FIELDS: FieldDefinition[] = showOnlyWithTls([
     get: (spec) => valueAt(spec, "tls.verify") !== false && valueAt(spec, "http.verify") !== false,
     set: (spec, verify) =>
       verify === false
-        ? withValue(spec, spec.kind === "http" ? "http.verify" : "tls.verify", false)
+        ? withValue(spec, "tls.verify", false)
         : withValue(withValue(spec, "tls.verify", undefined), "http.verify", undefined),
   },
   {

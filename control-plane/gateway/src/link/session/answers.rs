@@ -6,10 +6,7 @@ use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::{Id, TraceId, TrialId};
 use hyperverge_control_core::trace::NetworkPath;
 use hyperverge_control_store::{StoreError, traces, trials};
-use hyperverge_protocol::redaction::redact_row;
-use hyperverge_protocol::wire::ResultRow;
 use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
-use prost::Message;
 use tracing::warn;
 
 impl Session<'_> {
@@ -17,11 +14,11 @@ impl Session<'_> {
         let agent = &self.admitted_agent.agent;
         let shared = &self.gateway.shared;
         let Ok(id) = TrialId::from_slice(&response.trial_id) else { return };
-        let row = redact_encoded_row(&response.row);
 
         let store_result = async {
             let mut tx = shared.store.begin().await?;
-            trials::record_result(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
+            trials::record_result(&mut tx, agent.organisation_id, &agent.id, id, &response.row)
+                .await?;
             if let Some(preview) =
                 response.preview.as_ref().filter(|preview| !preview.answers.is_empty())
             {
@@ -56,13 +53,4 @@ fn log_store_error(order: impl Id, result: Result<(), StoreError>) {
     if let Err(error) = result {
         warn!(%order, error = telemetry::error_chain(&error), "failed to store an agent's response");
     }
-}
-
-/// Redacts the target's secrets, which older agents leave in result rows.
-///
-/// A malformed row is returned unchanged, and is rejected later when it is read.
-fn redact_encoded_row(encoded: &[u8]) -> Vec<u8> {
-    let Ok(mut row) = ResultRow::decode(encoded) else { return encoded.to_vec() };
-    redact_row(&mut row);
-    row.encode_to_vec()
 }

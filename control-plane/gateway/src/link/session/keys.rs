@@ -10,13 +10,11 @@ use hyperverge_protocol::wire::TrustedKeys;
 
 impl Session<'_> {
     pub(super) async fn send_addresses(&mut self) -> Result<(), CloseReason> {
-        if self.supports_address_updates {
-            let keys = &self.gateway.shared.keys;
-            let settings = self.settings.borrow().clone();
-            self.send
-                .write(addresses::signed_frame(&settings, keys, &self.admitted_agent.agent.id))
-                .await?;
-        }
+        let keys = &self.gateway.shared.keys;
+        let settings = self.settings.borrow().clone();
+        self.send
+            .write(addresses::signed_frame(&settings, keys, &self.admitted_agent.agent.id))
+            .await?;
         Ok(())
     }
 

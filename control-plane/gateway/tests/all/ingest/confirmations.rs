@@ -22,16 +22,6 @@ const COUNT_CONFIRMATIONS: &str = "SELECT COUNT(*) AS n FROM bursts";
 const FORGET_HOSTS: &str = "UPDATE monitors SET host = NULL";
 const COUNT_REGION_STATES: &str = "SELECT COUNT(*) AS n FROM region_states";
 
-/// Creates a fleet whose agents support confirmation checks.
-pub(crate) async fn fleet_with_confirmations(
-    store: hyperverge_control_store::Store,
-    regions: usize,
-) -> Fleet {
-    let fleet = Fleet::new(store, regions).await;
-    fleet.execute(r#"UPDATE agents SET capabilities = '["burst:1","probe:http"]'"#).await;
-    fleet
-}
-
 async fn load_confirmations(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
@@ -74,7 +64,7 @@ async fn trigger_confirmation(fleet: &mut Fleet, monitor: MonitorId) -> Confirma
 #[tokio::test]
 async fn first_failure_requests_confirmation_from_all_regions() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
         assert_eq!((confirmation.region.as_str(), confirmation.failures), ("region-0", 2));
@@ -100,7 +90,7 @@ async fn first_failure_requests_confirmation_from_all_regions() {
 #[tokio::test]
 async fn failure_of_down_monitor_does_not_wait_for_confirmation_budget() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store.clone(), 3).await;
+        let mut fleet = Fleet::new(store.clone(), 3).await;
         let monitor = fleet.add_monitor("shop").await;
         for (offset, agent) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
             fleet.report(agent, vec![row(monitor, fleet.slot + offset, Outcome::Fail)]).await;
@@ -123,7 +113,7 @@ async fn failure_of_down_monitor_does_not_wait_for_confirmation_budget() {
 #[tokio::test]
 async fn skipped_confirmation_is_requested_on_next_failure() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         trigger_confirmation(&mut fleet, monitor).await;
 
@@ -143,7 +133,7 @@ async fn skipped_confirmation_is_requested_on_next_failure() {
 #[tokio::test]
 async fn confirmed_failure_marks_monitor_down_before_next_scheduled_check() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
         let failed_row = |index, delay_ms| {
@@ -184,7 +174,7 @@ async fn confirmed_failure_marks_monitor_down_before_next_scheduled_check() {
 #[tokio::test]
 async fn transient_failure_stores_state_only_for_failing_region() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
         let generation = fleet.state(monitor).await.generation;
@@ -233,7 +223,7 @@ async fn transient_failure_stores_state_only_for_failing_region() {
 #[tokio::test]
 async fn unrequested_and_duplicate_confirmation_results_are_ignored() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let other_monitor = fleet.add_monitor("other").await;
         let mut confirmation = trigger_confirmation(&mut fleet, monitor).await;
@@ -273,7 +263,7 @@ async fn unrequested_and_duplicate_confirmation_results_are_ignored() {
 #[tokio::test]
 async fn confirmations_are_capped_per_agent_and_target_host() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 2).await;
+        let mut fleet = Fleet::new(store, 2).await;
         let mut monitors = Vec::new();
         for index in 0..120 {
             let target = format!("https://host-{index}.example.com/");
@@ -320,12 +310,13 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
+        fleet.execute("UPDATE agents SET lost_at = 1").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Fail)]).await;
-        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 0, "older agents know no bursts");
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, 0, "every agent is offline");
         let skipped_counter = &fleet.shared.metrics.confirmations_skipped_total;
         assert_eq!(skipped_counter.with_label_values(&["nobody_to_ask"]).get(), 1);
 
-        fleet.execute(r#"UPDATE agents SET capabilities = '["burst:1"]'"#).await;
+        fleet.execute("UPDATE agents SET lost_at = NULL").await;
         fleet
             .execute("UPDATE agents SET lost_at = 1 WHERE id = (SELECT MIN(id) FROM agents)")
             .await;
@@ -350,7 +341,7 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
 #[tokio::test]
 async fn confirmation_stops_when_expired_or_monitor_is_disabled() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 2).await;
+        let mut fleet = Fleet::new(store, 2).await;
         let shop = fleet.add_monitor("shop").await;
         let other_monitor = fleet.add_monitor("other").await;
         trigger_confirmation(&mut fleet, shop).await;
@@ -388,7 +379,7 @@ async fn confirmation_stops_when_expired_or_monitor_is_disabled() {
 #[tokio::test(flavor = "multi_thread")]
 async fn confirmation_completes_when_results_arrive_concurrently() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let stop = CancellationToken::new();
         for round in 0..6 {
             let target = format!("https://host-{round}.example.com/");
@@ -429,7 +420,7 @@ async fn confirmation_completes_when_results_arrive_concurrently() {
 #[tokio::test(flavor = "multi_thread")]
 async fn confirmation_limits_apply_across_replicas() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 4).await;
+        let mut fleet = Fleet::new(store, 4).await;
         let stop = CancellationToken::new();
         for round in 0..5 {
             let target = format!("https://host-{round}.example.com/");
@@ -469,7 +460,7 @@ async fn confirmation_limits_apply_across_replicas() {
 #[tokio::test]
 async fn second_failure_on_a_host_checks_its_other_monitors_once() {
     on_both_databases(async |store| {
-        let mut fleet = fleet_with_confirmations(store, 2).await;
+        let mut fleet = Fleet::new(store, 2).await;
         let mut monitors = Vec::new();
         for index in 0..20 {
             let name = format!("m{index}");

@@ -1,7 +1,6 @@
 //! Tests for the explain endpoints, using results that went through ingest.
 
 use crate::ingest::backtest::{run_random_scenario, wait_for_clock_tick};
-use crate::ingest::confirmations;
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_core::history::{Replay, ReplayPolicy};
@@ -190,7 +189,7 @@ async fn replaying_results_reproduces_stored_evaluations() {
 #[tokio::test]
 async fn explanations_include_confirmation_checks() {
     on_both_databases(async |store| {
-        let mut fleet = confirmations::fleet_with_confirmations(store, 3).await;
+        let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 2, Outcome::Ok).await;
         let slot = fleet.slot;

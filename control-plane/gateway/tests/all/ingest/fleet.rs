@@ -107,7 +107,7 @@ impl Fleet {
             public_key: public_key.as_bytes(),
             region_id: region,
             host_name: "probe",
-            version: "0.1.0",
+            version: "0.6.0",
         };
         agents::enroll(&mut tx, &agent, Timestamp::from_millis(1)).await.unwrap();
         tx.commit().await.unwrap();

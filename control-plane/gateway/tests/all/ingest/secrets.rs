@@ -1,11 +1,12 @@
-//! Tests for redacting the complete or truncated secrets that older agents leave in results.
+//! Tests for redacting the complete or truncated secrets in batches that an agent buffered before
+//! its upgrade.
 
 use crate::ingest::fleet::{Fleet, row};
-use hyperverge_protocol::wire::{Outcome, ResultRow};
+use hyperverge_protocol::wire::{Outcome, ResultBatch, ResultRow};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
-async fn truncated_secrets_from_older_agents_are_redacted() {
+async fn truncated_secrets_are_redacted_unless_the_batch_says_so() {
     const COUNT_CHECKS_WITH_VALUE: &str =
         "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
     const COUNT_STATES_WITH_VALUE: &str =
@@ -14,6 +15,8 @@ async fn truncated_secrets_from_older_agents_are_redacted() {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
+        // The agent has been upgraded since it wrote the first batch.
+        fleet.execute("UPDATE agents SET capabilities = '[\"redaction:1\"]'").await;
         let message = "step 2, out: `a == b` is false: a is \"7f3a9c1e\u{2026}\"";
         let failed_row =
             |slot| ResultRow { message: message.into(), ..row(monitor, slot, Outcome::Fail) };
@@ -26,8 +29,9 @@ async fn truncated_secrets_from_older_agents_are_redacted() {
             (0, 0)
         );
 
-        fleet.execute("UPDATE agents SET capabilities = '[\"redaction:1\"]'").await;
-        fleet.report(0, vec![failed_row(slot + 1)]).await;
+        let batch =
+            ResultBatch { redacted: true, ..fleet.next_batch(0, vec![failed_row(slot + 1)]) };
+        fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
         assert_eq!(
             (
                 fleet.count(COUNT_CHECKS_WITH_VALUE).await,

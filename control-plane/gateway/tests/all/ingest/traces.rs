@@ -13,13 +13,10 @@ const COUNT_INCIDENT_LINKS: &str = "SELECT COUNT(*) AS n FROM incident_traces";
 const COUNT_COMPLETED: &str = "SELECT COUNT(*) AS n FROM traces WHERE answer IS NOT NULL";
 
 #[tokio::test]
-async fn traceroutes_are_shared_per_address_and_skip_unsupported_agents() {
+async fn traceroutes_are_shared_per_address_and_skip_offline_agents() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         fleet.execute("UPDATE agents SET last_heartbeat_at = 1").await;
-        let upgrade_sql = r#"UPDATE agents SET capabilities = '["trace:1"]'
-            WHERE region_id IN (SELECT id FROM regions WHERE name <> 'region-2')"#;
-        fleet.execute(upgrade_sql).await;
 
         let monitors = [fleet.add_monitor("a").await, fleet.add_monitor("b").await];
         let slot = fleet.slot;
@@ -30,6 +27,10 @@ async fn traceroutes_are_shared_per_address_and_skip_unsupported_agents() {
             let rows = rows.map(|row| ResultRow { address: "192.0.2.7:443".into(), ..row });
             fleet.report(agent, rows.collect()).await;
         }
+
+        let disconnect_sql = "UPDATE agents SET lost_at = 2
+            WHERE region_id IN (SELECT id FROM regions WHERE name = 'region-2')";
+        fleet.execute(disconnect_sql).await;
 
         // Run twice with fresh state, as two schedulers would.
         for _ in 0..2 {
@@ -63,7 +64,7 @@ async fn traceroutes_are_shared_per_address_and_skip_unsupported_agents() {
             .unwrap();
         }
         tx.commit().await.unwrap();
-        assert_eq!(fleet.count(COUNT_COMPLETED).await, 2, "that one, and the old agent's");
+        assert_eq!(fleet.count(COUNT_COMPLETED).await, 2, "that one, and the offline agent's");
     })
     .await;
 }

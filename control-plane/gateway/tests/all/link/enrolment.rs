@@ -5,7 +5,7 @@ use crate::link::site::{TestGateway, acknowledge_all};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_protocol::identity;
-use hyperverge_protocol::wire::{RefusalCode, agent_frame, control_frame::Body};
+use hyperverge_protocol::wire::{EnrollRequest, RefusalCode, agent_frame, control_frame::Body};
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 async fn try_enroll(agent: &FakeAgent, secret: Vec<u8>) -> Body {
@@ -38,6 +38,21 @@ async fn enrolment_token_can_be_reused_only_by_same_agent() {
     assert_eq!(gateway.query_i64("SELECT COUNT(*) AS n FROM agents").await, Some(1));
     assert_eq!(gateway.query_i64("SELECT COUNT(*) AS n FROM agent_lanes").await, Some(2));
     assert!(gateway.query_i64("SELECT first_agent_at AS n FROM regions").await.is_some());
+}
+
+#[tokio::test]
+async fn agent_before_the_minimum_version_does_not_use_up_a_token() {
+    let gateway = TestGateway::start().await;
+    let old_agent = FakeAgent::new(gateway.address, gateway.public_key());
+    let secret = gateway.create_token("eu-west", TimeDelta::from_hours(1)).await;
+    let request =
+        EnrollRequest { version: "0.5.0".into(), ..old_agent.enroll_request(secret.clone()) };
+    let mut link = old_agent.connect().await;
+    link.send(agent_frame::Body::Enroll(request)).await;
+    link.expect_rejection(RefusalCode::UnsupportedVersion).await;
+
+    let new_agent = FakeAgent::new(gateway.address, gateway.public_key());
+    assert!(matches!(try_enroll(&new_agent, secret).await, Body::Enrolled(_)));
 }
 
 #[tokio::test]

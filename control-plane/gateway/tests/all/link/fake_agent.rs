@@ -6,6 +6,7 @@ use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_control_base::clock;
 use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::version::MINIMUM_VERSION;
 use hyperverge_protocol::wire::{
     AgentFrame, ControlFrame, EnrollRequest, Envelope, Hello, Lane, Refusal, RefusalCode,
     ResultBatch, Welcome, agent_frame, control_frame::Body,
@@ -60,13 +61,13 @@ impl FakeAgent {
         EnrollRequest {
             token_secret: secret.into(),
             host_name: "probe-1".into(),
-            version: "0.1.0".into(),
+            version: MINIMUM_VERSION.into(),
         }
     }
 
     pub(crate) fn hello(&self) -> Hello {
         Hello {
-            version: "0.1.0".into(),
+            version: MINIMUM_VERSION.into(),
             capabilities: vec!["probe:http".into()],
             boot_id: vec![1; 16].into(),
             process_id: self.process_id.to_vec().into(),

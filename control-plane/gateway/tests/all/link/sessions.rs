@@ -4,8 +4,9 @@ use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{TestGateway, eventually, with_timeout};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_store::agents;
 use hyperverge_protocol::wire::{
-    Goodbye, Heartbeat, Lane, RefusalCode, agent_frame, control_frame::Body,
+    Goodbye, Heartbeat, Hello, Lane, RefusalCode, agent_frame, control_frame::Body,
 };
 
 #[tokio::test]
@@ -22,6 +23,7 @@ async fn welcome_contains_time_region_and_next_batch_numbers() {
     assert_eq!(numbers, [(Lane::Live, 1), (Lane::Backlog, 42)]);
     assert_eq!(welcome.boot_time_ms, 77);
     assert_eq!(welcome.region, "eu-west");
+    assert_eq!(welcome.capabilities, ["fallback:1", "keys:1", "leaving:1"], "0.6.0 agents check");
     assert!(
         (time_before - TimeDelta::from_millis(50)..=time_after + TimeDelta::from_millis(50))
             .contains(&Timestamp::from_millis(welcome.control_time_ms)),
@@ -30,7 +32,7 @@ async fn welcome_contains_time_region_and_next_batch_numbers() {
     assert_eq!(gateway.shared.metrics.link_agents_connected.get(), 1);
 
     let count_matching =
-        "SELECT COUNT(*) AS n FROM agents WHERE version = '0.1.0' AND host_name = 'probe-1'
+        "SELECT COUNT(*) AS n FROM agents WHERE version = '0.6.0' AND host_name = 'probe-1'
         AND capabilities LIKE '%probe:http%' AND session_id IS NOT NULL
         AND wall_skew_ms BETWEEN -5000 AND 5000";
     assert_eq!(gateway.query_i64(count_matching).await, Some(1));
@@ -54,6 +56,28 @@ async fn unknown_quarantined_and_revoked_agents_are_rejected() {
         link.send(agent_frame::Body::Hello(agent.hello())).await;
         link.expect_rejection(code).await;
     }
+}
+
+#[tokio::test]
+async fn agent_before_the_minimum_version_is_rejected_until_it_is_upgraded() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let mut link = agent.connect().await;
+    link.send(agent_frame::Body::Hello(Hello { version: "0.5.0".into(), ..agent.hello() })).await;
+    let rejection = link.expect_rejection(RefusalCode::UnsupportedVersion).await;
+    assert!(rejection.fatal, "an agent that doesn't know the code must close the session");
+    assert!(rejection.message.contains("0.5.0 is too old; upgrade it to 0.6.0"), "{rejection:?}");
+
+    let reason = async || {
+        let mut tx = gateway.shared.store.read().await.unwrap();
+        agents::find(&mut tx, &agent.id()).await.unwrap().unwrap().rejection_reason()
+    };
+    assert_eq!(reason().await, Some(rejection.message));
+    let count_heartbeats = "SELECT COUNT(last_heartbeat_at) AS n FROM agents";
+    assert_eq!(gateway.query_i64(count_heartbeats).await, Some(0));
+
+    let _session = agent.start_session().await;
+    assert_eq!(reason().await, None);
 }
 
 #[tokio::test]

@@ -94,12 +94,9 @@ fn list_warnings(coverage: &ChannelCoverage) -> Vec<String> {
 }
 
 fn agent_warning(AgentCoverage { agent, readiness, .. }: &AgentCoverage) -> Option<String> {
-    let problem = match readiness {
-        AgentReadiness::Unsupported => "is too old to send fallback alerts. Upgrade it.".to_owned(),
-        AgentReadiness::Failing(error) => {
-            format!("could not send its last message: {error}. Fix this, then send a test.")
-        }
-        AgentReadiness::Ready | AgentReadiness::Pending | AgentReadiness::Offline => return None,
-    };
-    Some(format!("Agent {} in {} {problem}", agent.host_name, agent.region))
+    let AgentReadiness::Failing(error) = readiness else { return None };
+    Some(format!(
+        "Agent {} in {} could not send its last message: {error}. Fix this, then send a test.",
+        agent.host_name, agent.region
+    ))
 }

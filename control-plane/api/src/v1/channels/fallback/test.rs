@@ -35,8 +35,7 @@ pub(crate) async fn send_from_agents(
             && settings.regions.contains(&agent.region)
     });
     let recipients = channel.config.recipients();
-    let sender_count = agents.iter().filter(|agent| agent.supports_fallback).count();
-    let reports = run_test(store, channel, sender_count * recipients.len()).await?;
+    let reports = run_test(store, channel, agents.len() * recipients.len()).await?;
 
     let mut results = Vec::new();
     for agent in &agents {
@@ -92,8 +91,7 @@ fn find_error<'a>(
     match reports.iter().find(|report| report.agent_id == agent.id && report.recipient == recipient)
     {
         Some(report) => report.error.as_deref(),
-        None if agent.supports_fallback => Some("the agent did not respond in time"),
-        None => Some("the agent is too old to send fallback alerts; upgrade it"),
+        None => Some("the agent did not respond in time"),
     }
 }
 
