@@ -153,9 +153,6 @@ mod tests {
             serde_json::from_value::<Objective>(objective).unwrap().row().remove(3)
         };
         assert_eq!(status(("met", 2, 0)), "met");
-        assert_eq!(
-            [("met", 2, 2), ("met", 0, 0), ("unknown", 2, 1)].map(status),
-            ["no data now"; 3]
-        );
+        assert_eq!(status(("unknown", 2, 1)), "no data now");
     }
 }

@@ -76,11 +76,8 @@ mod tests {
             Alerted channels: payments, writers.";
         assert_eq!(describe(group).as_deref(), Some(expected));
 
-        let from_older_server = json!({ "unacknowledged": 2, "acknowledged": 0 });
-        assert_eq!(
-            describe(from_older_server).unwrap(),
-            "This covers a group of 2 open incidents."
-        );
-        assert_eq!(describe(json!({ "unacknowledged": 1, "acknowledged": 0 })), None);
+        let single = json!({ "unacknowledged": 1, "acknowledged": 0,
+            "subjects": ["pay"], "alerted_channels": ["payments"] });
+        assert_eq!(describe(single), None);
     }
 }

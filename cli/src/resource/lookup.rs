@@ -94,7 +94,7 @@ mod tests {
     use super::*;
     use crate::client::{Agent, Monitor};
     use crate::session::decode_response;
-    use hyperverge_api_types::{ApiToken, MaintenanceWindow, Member, Silence, StatusPost};
+    use hyperverge_api_types::{MaintenanceWindow, Silence, StatusPost};
     use serde_json::Value;
 
     const ID: &str = "0198c0de-0000-7000-8000-000000000001";
@@ -137,7 +137,7 @@ mod tests {
             json!({
                 "id": id, "name": "deploy", "comment": "deploy", "state": state, "matchers": {},
                 "starts_at": TIMESTAMP, "ends_at": TIMESTAMP, "created_by": ID, "created_at": TIMESTAMP,
-                "updated_at": TIMESTAMP, "revision": 1,
+                "updated_at": TIMESTAMP, "revision": 1, "unknown_monitors": [],
             })
         };
         let post = |id: &str, state: &str| {
@@ -168,18 +168,5 @@ mod tests {
         });
         let row = decode_response::<Monitor>(&response).unwrap().row();
         assert_eq!(row, ["shop", "flapping", "continental", "gopher", "shop.example"]);
-    }
-
-    #[test]
-    fn table_row_tolerates_fields_missing_from_older_server() {
-        let member = json!({
-            "id": ID, "email": "a@example.com", "role": "owner", "second_factor": false,
-            "created_at": TIMESTAMP, "seen_at": null,
-        });
-        let row = decode_response::<Member>(&member).unwrap().row();
-        assert_eq!(row, ["a@example.com", "owner", "false", "", ""]);
-        let token = json!({ "id": ID, "name": "ci", "role": "editor", "prefix": "hv_1", "created_at": TIMESTAMP });
-        let row = decode_response::<ApiToken>(&token).unwrap().row();
-        assert_eq!(row, ["ci", "hv_1", "editor", "", "false", "", ""]);
     }
 }

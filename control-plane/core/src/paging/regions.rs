@@ -1,6 +1,7 @@
 //! Compares the regions in which an incident's monitor fails with its other regions, for grouping
 //! and for the text of notifications.
 
+use super::late::is_detected_late;
 use super::{MonitorFacts, PagingSnapshot};
 use crate::correlation::{AGENT_OFFLINE, CrossCheck, OngoingFailure, RegionState, Scope};
 use crate::incident::{Finding, Incident, NO_DATA_AFTER, Track};
@@ -37,7 +38,8 @@ pub fn regions_to_cross_check(incident: &Incident) -> Vec<&str> {
 
 /// Returns the regions that a recovery notification would report as still failing or without data.
 fn unrecovered_regions(incident: &Incident) -> impl Iterator<Item = &NoticeRegion> {
-    let recovery = incident.details.recovery.as_ref();
+    // An outage that was detected late lists its regions as they were during the outage.
+    let recovery = incident.details.recovery.as_ref().filter(|_| !is_detected_late(incident));
     incident.regions.iter().filter(move |region| {
         recovery.is_some_and(|recovery| {
             region_state(region) == RegionState::Unknown
@@ -71,7 +73,9 @@ impl PagingSnapshot {
             region.reason.as_deref() == Some(AGENT_OFFLINE)
                 && final_outcome(monitor, incident, region).is_none()
         };
-        now - resumed_at < RECONNECT_GRACE_PERIOD && incident.regions.iter().any(is_missing)
+        now - resumed_at < RECONNECT_GRACE_PERIOD
+            && !is_detected_late(incident)
+            && incident.regions.iter().any(is_missing)
     }
 
     /// Returns `true` if the incident is about missing data, but a region has just reported a failure

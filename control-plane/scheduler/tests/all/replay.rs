@@ -327,10 +327,8 @@ async fn grouping_decisions_are_reproducible() {
         );
         assert_any_contains(&decisions, "three grouped: Added to a group: ");
         assert_any_contains(&decisions, "one paged: Alert queued for late");
-        assert_any_contains(
-            &decisions,
-            "one paged: Recovery notification queued for hook, late, shop",
-        );
+        assert_any_contains(&decisions, "one paged: Recovery notification queued for hook");
+        assert_any_contains(&decisions, "one paged: Recovery notification queued for late, shop");
         assert_any_contains(&decisions, "first paged: Alert queued for shop");
     })
     .await;

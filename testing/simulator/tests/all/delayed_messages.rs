@@ -122,3 +122,21 @@ fn messages_after_a_restart_wait_for_a_reconnecting_region() {
         }
     }
 }
+
+#[test]
+fn silence_holds_back_the_update_for_members_that_joined_before_it() {
+    let text = r#"
+        regions = ["eu-west", "us-east"]
+        monitors = [
+            { name = "shop", target = "https://edge.example/", interval = "5s", timeout = "2s", copies = 2 },
+            { name = "cart", target = "https://edge.example/cart", interval = "5s", timeout = "2s" },
+        ]
+        faults = [
+            { kind = "status", at = "3m", for = "3m", monitors = ["shop*"] },
+            { kind = "status", at = "195s", for = "165s", monitors = ["cart"] },
+        ]
+        acknowledgements = [{ at = "220s", channel = "default", silence = true }]
+    "#;
+    let kinds = Vec::from_iter(messages(text, "default", 1).iter().map(|notice| notice.kind));
+    assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
+}

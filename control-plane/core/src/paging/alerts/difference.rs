@@ -5,7 +5,7 @@
 //! | All members are resolved | `resolved` (see `recovery.rs`) |
 //! | Nothing was sent yet, or a warning became an outage | `opened` |
 //! | The severity or stage increased, or an outage was confirmed | `widened` |
-//! | Members were added | `widened`, at most once a minute |
+//! | Members were added | `widened`, at most once a minute, unless all failing members are suppressed |
 //! | An escalation step is due | `reminder` |
 //! | The failure became global or recurred | `widened`, skipped on human-facing channels within a minute of another message |
 //! | A relapse has lasted too long | `widened` |
@@ -208,7 +208,11 @@ impl<'a> Reconciler<'a> {
         let recently_sent_at = outbox
             .map(|entry| entry.at)
             .filter(|at| (TimeDelta::ZERO..MIN_GROUP_UPDATE_INTERVAL).contains(&(self.now - *at)));
-        if let Some(new_member) = alert.members.iter().find(|member| member.is_new()) {
+        let is_silenced = (alert.members.iter().filter(|member| member.is_failing()))
+            .all(|member| self.snapshot.active_suppression(member.incident, self.now).is_some());
+        if !is_silenced
+            && let Some(new_member) = alert.members.iter().find(|member| member.is_new())
+        {
             match recently_sent_at
                 .filter(|_| step.is_none() && notified_members().any(Member::is_failing))
             {

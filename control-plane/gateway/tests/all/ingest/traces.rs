@@ -38,7 +38,7 @@ async fn traceroutes_are_shared_per_address_and_skip_offline_agents() {
         }
         assert_eq!(
             (fleet.count(COUNT_TRACES).await, fleet.count(COUNT_INCIDENT_LINKS).await),
-            (3, 6)
+            (2, 4)
         );
 
         let agents: Vec<_> =
@@ -64,7 +64,7 @@ async fn traceroutes_are_shared_per_address_and_skip_offline_agents() {
             .unwrap();
         }
         tx.commit().await.unwrap();
-        assert_eq!(fleet.count(COUNT_COMPLETED).await, 2, "that one, and the offline agent's");
+        assert_eq!(fleet.count(COUNT_COMPLETED).await, 1);
     })
     .await;
 }

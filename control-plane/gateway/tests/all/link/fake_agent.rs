@@ -138,9 +138,15 @@ impl FakeLink {
         self.send.finish().ok();
     }
 
-    /// Returns the next frame, or `None` once the gateway has closed the stream.
+    /// Returns the next frame, or `None` once the gateway has closed the stream. Skips the gateway's
+    /// addresses, which every session receives between its other frames.
     pub(crate) async fn receive(&mut self) -> Option<Body> {
-        with_timeout("a frame", self.read()).await
+        loop {
+            let body = with_timeout("a frame", self.read()).await;
+            if !matches!(body, Some(Body::Addresses(_))) {
+                return body;
+            }
+        }
     }
 
     async fn read(&mut self) -> Option<Body> {
