@@ -76,7 +76,7 @@ pub(crate) fn parse(
     root: Command,
     arguments: Vec<OsString>,
 ) -> Result<(ArgMatches, String), clap::Error> {
-    let arguments = rewrite::to_canonical(&root, arguments);
+    let arguments = rewrite::to_canonical(&root, arguments.into_iter().map(decode).collect());
     let mut command = &root;
     let mut path = vec!["hyperverge"];
     for word in &arguments[rewrite::command_index(&arguments)..] {
@@ -96,5 +96,13 @@ pub(crate) fn parse(
             error.insert(ContextKind::Usage, ContextValue::StyledStr(usage.into()));
             Err(error)
         }
+    }
+}
+
+/// Decodes an argument like a file, because `"$(cat rule.txt)"` includes the file's byte order mark.
+fn decode(argument: OsString) -> OsString {
+    match argument.to_str() {
+        Some(text) => hyperverge_platform::text::decode_lossy(text.as_bytes()).into_owned().into(),
+        None => argument,
     }
 }

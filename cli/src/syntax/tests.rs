@@ -117,3 +117,10 @@ fn similar_flags_are_only_suggested_for_typos() {
         assert!(!error.contains("similar") && !error.contains("as a value"), "{error}");
     }
 }
+
+#[test]
+fn byte_order_mark_is_not_part_of_an_argument() {
+    let command = "monitors create shop https://shop.example --keyword-absent";
+    let parse_keyword = |keyword| parse_line(&format!("{command} {keyword}")).unwrap();
+    assert_eq!(parse_keyword("\u{feff}error"), parse_keyword("error"));
+}

@@ -100,7 +100,11 @@ pub fn with_upgrade_advice(
     unsupported_version: Option<&str>,
 ) -> Condition {
     if let (Condition::Failing(failure), Some(version)) = (&mut condition, unsupported_version) {
-        failure.summary += &format!("; {}", describe_unsupported_agent(version));
+        let reason = describe_unsupported_agent(version);
+        failure.summary += &format!("; {reason}");
+        for region in &mut failure.regions {
+            region.message = Some(reason.clone());
+        }
     }
     condition
 }

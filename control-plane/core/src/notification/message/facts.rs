@@ -1,10 +1,10 @@
 //! The labelled lines of a notification. They add to its headline and never repeat it.
 
 use super::{Message, format_start, outage_span, sanitise_line, sanitise_with_limit};
-use crate::correlation::TOO_FEW_REGIONS;
+use crate::correlation::{AGENT_OFFLINE, TOO_FEW_REGIONS};
 use crate::notification::limits::{MAX_RESPONSE_EXCERPT_CHARS, MAX_RUNBOOK_CHARS};
 use crate::notification::reasons::suggested_fix;
-use crate::notification::{Notice, NoticeEnd, NoticeKind};
+use crate::notification::{Notice, NoticeEnd, NoticeKind, NoticeRegion};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::redaction::redact_response;
@@ -121,7 +121,12 @@ fn suggest_action(notice: &Notice) -> Option<String> {
         return None;
     }
     let regions_without_data = notice.regions.iter().filter(|region| region.state == "unknown");
+    // If the reason for an agent's absence is known, advice about its network would be misleading.
+    let is_explained = |region: &&NoticeRegion| {
+        region.reason.as_deref() == Some(AGENT_OFFLINE) && region.message.is_some()
+    };
     let fix = regions_without_data
+        .filter(|region| !is_explained(region))
         .filter_map(|region| region.reason.as_deref())
         .chain(notice.cause.as_deref().filter(|cause| *cause == TOO_FEW_REGIONS))
         .find_map(suggested_fix)?;

@@ -76,6 +76,10 @@ fn outage_message_omits_agent_troubleshooting_advice() {
     assert!(!has_advice(&notice));
     notice.scope = "local".into();
     assert!(has_advice(&notice), "the region without data keeps it from its quorum");
+
+    notice.regions[1] = region("us-east", "unknown", Some("silent"));
+    notice.regions[1].message = Some("agent 0.5.0 is too old".into());
+    assert!(!has_advice(&notice), "the agent's network is not the problem");
 }
 
 #[test]
