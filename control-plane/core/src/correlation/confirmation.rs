@@ -19,9 +19,9 @@ use serde::{Deserialize, Serialize};
 /// The window over which confirmations are rate limited.
 pub const RATE_LIMIT_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 /// Maximum number of times that one agent's failures can trigger confirmation checks per rate limit
-/// window. A broken agent can't use up the organisation's limit, while one team's outage of dozens
-/// of hosts leaves room to confirm another team's.
-pub const MAX_PER_AGENT: u32 = MAX_PER_ORGANISATION / 4;
+/// window. A broken agent can't use up the organisation's limit. A lower value would let one team's
+/// large outage delay the confirmation of another team's.
+pub const MAX_PER_AGENT: u32 = MAX_PER_ORGANISATION * 2 / 3;
 /// Number of rounds per [`HOST_LOAD_WINDOW`] that any host may receive, however few monitors it has.
 pub const MAX_PER_HOST: u32 = 6;
 /// Beyond [`MAX_PER_HOST`], a host may receive this many extra checks for each scheduled check, so

@@ -10,9 +10,17 @@ use crate::notification::NoticeRegion;
 use crate::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
 
-/// Failure reasons that imply a response from the target, and therefore a working network.
-const REASONS_WITH_RESPONSE: [&str; 6] =
-    ["status", "body", "header", "response", "assertion", "tls_expired"];
+/// Failure reasons that imply that the target accepted a connection, so the network works.
+const REASONS_WITH_RESPONSE: [&str; 8] = [
+    "status",
+    "body",
+    "header",
+    "response",
+    "assertion",
+    "tls_expired",
+    "timeout_processing",
+    "timeout_transfer",
+];
 
 /// The regions that could themselves be the cause of a failure.
 #[derive(Debug, Default)]

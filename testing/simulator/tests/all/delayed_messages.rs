@@ -140,3 +140,19 @@ fn silence_holds_back_the_update_for_members_that_joined_before_it() {
     let kinds = Vec::from_iter(messages(text, "default", 1).iter().map(|notice| notice.kind));
     assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
 }
+
+#[test]
+fn handover_after_downtime_reports_a_group_in_one_message() {
+    let text = r#"
+        regions = ["eu-west"]
+        channels = ["default", "outgoing", "incoming"]
+        monitors = [{ name = "page", target = "https://edge.example/", copies = 4 }]
+        routes = [{ name = "on-call", channels = ["default"], rotation = { channels = ["outgoing", "incoming"], every = "1d", starts = "2025-12-31T00:06:00Z", time_zone = "UTC" } }]
+        faults = [
+            { kind = "status", at = "3m", for = "9m", monitors = ["*"] },
+            { kind = "control_crash", at = "330s", for = "1m" },
+        ]
+    "#;
+    let kinds = Vec::from_iter(messages(text, "incoming", 1).iter().map(|notice| notice.kind));
+    assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
+}

@@ -81,20 +81,24 @@ fn monitor_that_outlasted_a_group_pages_the_same_channel_again() {
 
 #[test]
 fn another_teams_large_outage_does_not_delay_the_confirmation() {
-    assert_independent(
+    let scenarios = variants(
         r#"
         channels = ["default", "neighbour"]
         monitors = [
             { name = "shop", target = "https://shop.example/" },
             { name = "docs", target = "https://docs.example/" },
-            { name = "neighbour", target = "https://neighbour-#.example/", address = "10.#.0.1", copies = 40, hosts = 40, notify = ["neighbour"] },
+            { name = "neighbour", target = "https://neighbour-#.example/", address = "10.#.0.1", copies = 80, hosts = 80, notify = ["neighbour"] },
         ]
         faults = [
             { kind = "KIND", at = "4m", for = "3m", monitors = ["shop"] },
-            { kind = "KIND", at = "3m", for = "5m", monitors = ["neighbour*"] },
+            { kind = "KIND", at = "215s", for = "4m", monitors = ["neighbour*"] },
         ]
         "#,
     );
+    // With one region, a single agent reports every failure.
+    let report = simulate_pair(&scenarios[0], 1);
+    let late_pages = report.violations.iter().filter(|text| text.starts_with("Page"));
+    assert_eq!(late_pages.count(), 0, "{:#?}", report.violations);
 }
 
 #[test]
@@ -133,4 +137,17 @@ fn failed_dependency_is_named_although_others_have_the_same_error() {
             |alert: &NotificationRecord| alert.summary.starts_with("database is down, affecting");
         assert!(alerts.iter().any(names_dependency), "{}: {alerts:#?}", scenario.name);
     }
+}
+
+#[test]
+fn timeouts_after_connecting_do_not_blame_the_only_region() {
+    let text = r#"
+        settle = "5m"
+        regions = ["eu-west"]
+        monitors = [{ name = "site", target = "https://site-#.example/", copies = 8, hosts = 8 }]
+        faults = [{ kind = "slow", latency = "20s", at = "3m", for = "3m", monitors = ["*"] }]
+    "#;
+    let groups = simulate(&read(text, "slow").unwrap(), 1).groups;
+    let causes: Vec<&str> = groups.iter().map(|group| group.cause_kind.as_str()).collect();
+    assert_eq!(causes, ["failure"]);
 }

@@ -8,6 +8,7 @@ use crate::ids::ChannelId;
 use crate::incident::{Finding, Incident, IncidentState, Track, severity_with_cause};
 use crate::notification::suppression::{ActiveSuppression, incident_suppression};
 use crate::time::{TimeDelta, Timestamp};
+use std::collections::BTreeMap;
 
 /// How often to re-examine an incident's alerts while it is flapping or affects fewer regions than
 /// before. Polling is needed because these incidents have no pending notification to trigger an
@@ -128,6 +129,8 @@ impl Reconciler<'_> {
         let routes = &self.recipients.routes;
         let next_route_change = routes.iter().filter_map(|route| route.next_change(self.now)).min();
 
+        // Whether each alert is waiting for results, keyed by the ID of its primary incident.
+        let mut waits = BTreeMap::new();
         for incident in snapshot.paging.incidents.values() {
             let mute_state = snapshot.mute_state(incident, self.now);
             let due_at = match mute_state {
@@ -150,7 +153,11 @@ impl Reconciler<'_> {
                 channels.retain(|channel_id| !sent_alerts.contains(incident.id, *channel_id));
                 // A channel that comes on call must not be paged for an outage that may have ended.
                 let is_outage = incident.monitor_id().is_some() && incident.finding().is_outage();
-                if is_outage && !channels.is_empty() && self.is_awaiting_results(&[incident]) {
+                let is_awaiting_results = || self.is_alert_awaiting_results(incident);
+                if is_outage
+                    && !channels.is_empty()
+                    && *waits.entry(snapshot.lead_id(incident)).or_insert_with(is_awaiting_results)
+                {
                     self.schedule_at(incident, self.now + RESUME_POLL_INTERVAL);
                     continue;
                 }
@@ -161,6 +168,15 @@ impl Reconciler<'_> {
             for channel_id in channels {
                 self.add_to_alert(sent_alerts, incident, channel_id);
             }
+        }
+    }
+
+    /// Decides for the incident's whole group, so that one message reports all of its members.
+    fn is_alert_awaiting_results(&self, incident: &Incident) -> bool {
+        let group = self.snapshot.group_of(incident);
+        match group.and_then(|group| self.incidents_by_group.get(&group.id)) {
+            Some(members) => self.is_awaiting_results(members),
+            None => self.is_awaiting_results(&[incident]),
         }
     }
 

@@ -265,7 +265,7 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let mut monitors = Vec::new();
-        for index in 0..120 {
+        for index in 0..200 {
             let target = format!("https://host-{index}.example.com/");
             monitors.push(fleet.add_monitor_with_target(&format!("m{index}"), &target).await);
         }
@@ -288,8 +288,8 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST));
 
         // The per-agent cap applies across multiple batches.
-        fleet.report(0, rows_for(&monitors[..60], slot + 1, Outcome::Fail)).await;
-        fleet.report(0, rows_for(&monitors[60..], slot + 1, Outcome::Fail)).await;
+        fleet.report(0, rows_for(&monitors[..100], slot + 1, Outcome::Fail)).await;
+        fleet.report(0, rows_for(&monitors[100..], slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
         let skipped_counter = &fleet.shared.metrics.confirmations_skipped_total;
         assert_eq!(
@@ -298,7 +298,7 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         );
         assert_eq!(
             skipped_counter.with_label_values(&["origin_cap"]).get(),
-            120 - u64::from(MAX_PER_AGENT)
+            200 - u64::from(MAX_PER_AGENT)
         );
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM incidents WHERE paged").await, 0);
     })
