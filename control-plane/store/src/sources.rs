@@ -18,7 +18,7 @@ pub struct ManagedResource {
     pub kind: String,
     pub resource_id: Uuid,
     pub repository: Option<String>,
-    /// The files and directories that the resource was applied from. Empty for older clients.
+    /// The files and directories that the resource was applied from. Empty if the client sent none.
     pub paths: Vec<String>,
 }
 
@@ -26,7 +26,7 @@ pub struct ManagedResource {
 #[derive(Debug)]
 pub struct Owner {
     pub source: String,
-    /// The path of the Git remote. Older clients don't send this.
+    /// The path of the Git remote, if the client sent one.
     pub repository: Option<String>,
 }
 

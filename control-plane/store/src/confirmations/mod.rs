@@ -136,7 +136,8 @@ pub async fn load_fresh_checks(
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.get("asked_at")?))).collect()
 }
 
-/// Returns the online agents assigned to the given monitors.
+/// Returns the online agents assigned to the given monitors. This includes a lost agent that has
+/// just reconnected, because it reports its first results before the next liveness pass.
 pub async fn confirmation_targets(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -146,7 +147,7 @@ pub async fn confirmation_targets(
         FROM assignments a JOIN agents g
             ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.state = 'enrolled'
-            AND g.lost_at IS NULL AND a.monitor_id ", uuids "$2",
+            AND (g.lost_at IS NULL OR g.last_heartbeat_at > g.lost_at) AND a.monitor_id ", uuids "$2",
         " ORDER BY a.monitor_id, a.region_id");
     tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
         Ok(from_row!(row => ConfirmationTarget {

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const TASK_NAME: &str = "overwrite_unused";
 
-// The values of `upkeep.position`. Version 0.4.0 may share the file, and understands them too.
+// The stored values of `upkeep.position`.
 const REQUESTED: i64 = 0;
 /// Distinct from `REQUESTED`, so that a request made during a vacuum isn't lost.
 const STARTED: i64 = 1;

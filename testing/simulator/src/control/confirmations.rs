@@ -241,7 +241,9 @@ fn load_targets(
     let regions = topology.monitors[monitor].regions.iter();
     let targets = regions.filter_map(|region| {
         let assignment = db.assignments.get(&(monitor, *region))?;
-        db.offline_since.get(&assignment.agent).is_none().then(|| ConfirmationTarget {
+        let heartbeat_at = db.heartbeats.get(&assignment.agent).map(|beat| beat.received_at);
+        let lost_at = db.offline_since.get(&assignment.agent).copied();
+        (lost_at.is_none() || heartbeat_at > lost_at).then(|| ConfirmationTarget {
             monitor_id: topology.monitors[monitor].id,
             revision: assignment.revision,
             region_id: topology.regions[*region].id,

@@ -339,6 +339,18 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
 }
 
 #[tokio::test]
+async fn reconnected_agent_confirms_a_failure_before_it_is_marked_online() {
+    on_both_databases(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let monitor = fleet.add_monitor("shop").await;
+        fleet.execute("UPDATE agents SET lost_at = 1, last_heartbeat_at = 2").await;
+        fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Fail)]).await;
+        assert_eq!(load_confirmations(&fleet, monitor).await[0].orders.len(), 2);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn confirmation_stops_when_expired_or_monitor_is_disabled() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
