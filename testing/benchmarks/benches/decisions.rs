@@ -198,11 +198,7 @@ fn paging_candidate(
             host: Some(format!("shop-{number}.example")),
             addresses: BTreeSet::from([format!("198.51.100.{}", number % 8)]),
             networks: BTreeSet::from(["198.51.100.0/24".to_owned()]),
-            certificate: None,
-            token_server: None,
-            regions: BTreeSet::new(),
-            are_regions_unverified: false,
-            failure: None,
+            ..paging::GroupingAttributes::default()
         },
         parents: Vec::new(),
         interval: INTERVAL,

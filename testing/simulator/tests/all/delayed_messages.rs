@@ -6,7 +6,7 @@ use hyperverge_sim::world::{Options, World};
 
 /// Returns the messages about monitors that `channel` receives.
 fn messages(text: &str, channel: &str, seed: u64) -> Vec<Notice> {
-    let scenario = read(text, "delayed").unwrap();
+    let scenario = read(text, "delayed").expect("the scenario is valid");
     let mut world = World::new(&scenario, Options { seed, alerting_enabled: true });
     world.run();
     let received = world.messages.into_iter().map(|(_, message)| message);

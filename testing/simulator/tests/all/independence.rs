@@ -16,7 +16,8 @@ fn variants(text: &str) -> Vec<Scenario> {
             let regions = &regions[..count];
             let text =
                 format!("settle = '5m'\nregions = {regions:?}\n{}", text.replace("KIND", kind));
-            scenarios.push(read(&text, &format!("{kind} in {count} regions")).unwrap());
+            let name = format!("{kind} in {count} regions");
+            scenarios.push(read(&text, &name).expect("the scenario is valid"));
         }
     }
     scenarios
