@@ -3,6 +3,7 @@
 
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Client;
+use hyperverge_protocol::version;
 use serde_json::{Map, Value, json};
 
 const API_PREFIX: &str = "/api/v1/";
@@ -141,6 +142,10 @@ pub async fn find_differences(
                 }
                 compare(path, &[], &expected, &key_items_by_id(&response)?, &mut differences);
             }
+            Ok(response) if path.starts_with("agents") => {
+                let expected = with_rejection_reasons(recorded.clone());
+                compare(path, volatile_fields(path), &expected, &response, &mut differences);
+            }
             Ok(response) => {
                 compare(path, volatile_fields(path), recorded, &response, &mut differences)
             }
@@ -148,6 +153,22 @@ pub async fn find_differences(
         }
     }
     Ok(differences)
+}
+
+/// Adds the reason that each enrolled agent below the minimum version is now rejected with.
+fn with_rejection_reasons(mut recorded: Value) -> Value {
+    if let Some(agents) = recorded.get_mut("items").and_then(Value::as_array_mut) {
+        for agent in agents {
+            *agent = with_rejection_reasons(agent.take());
+        }
+    }
+    if let Some(agent_version) = recorded["version"].as_str()
+        && recorded["state"] == "enrolled"
+        && version::is_unsupported(agent_version)
+    {
+        recorded["state_reason"] = version::describe_unsupported_agent(agent_version).into();
+    }
+    recorded
 }
 
 /// Converts an audit log page or export (JSON Lines) to a page without install commands.
