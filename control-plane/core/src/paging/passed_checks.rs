@@ -74,8 +74,11 @@ impl PagingSnapshot {
             return None;
         }
 
-        // A brief recovery hides the check before the first failure, which was at most an interval earlier.
-        let before_outage = incident.started_at - TimeDelta::from_std(monitor.spec.interval.0);
+        // A brief recovery hides the check before the first failure. The regions take turns, so that
+        // check was one turn earlier.
+        let region_count = u32::try_from(incident.regions.len()).unwrap_or(1).max(1);
+        let before_outage =
+            incident.started_at - TimeDelta::from_std(monitor.spec.interval.0 / region_count);
         let times = self.pass_times(incident);
         times.map(|at| if at <= incident.started_at { at } else { before_outage }).max()
     }

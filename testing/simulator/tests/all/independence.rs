@@ -44,6 +44,12 @@ fn generated_neighbours_do_not_change_alerts() {
 }
 
 #[test]
+fn delayed_outage_that_recovered_briefly_does_not_join_an_earlier_one() {
+    let summary = campaign::run(Mode::Independent, 395, 1);
+    assert!(summary.failed_seeds.is_empty(), "{summary}");
+}
+
+#[test]
 fn another_teams_acknowledgement_and_longer_outage_change_nothing() {
     assert_independent(
         r#"
