@@ -186,6 +186,17 @@ impl From<UserId> for ActorId {
     }
 }
 
+/// A digest of a monitor's recipients. Monitors with the same audience notify the same channels,
+/// and have the same escalation steps, hours and rotations.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Audience(pub u64);
+
+impl Audience {
+    pub fn is_unset(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

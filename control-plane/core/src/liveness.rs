@@ -385,7 +385,12 @@ fn has_reconnected(
     now: Timestamp,
 ) -> bool {
     let clock_moved_back = lost_at - now > settings.heartbeat_timeout();
-    heartbeat_at > lost_at || (clock_moved_back && heartbeat_at <= now)
+    is_online(Some(lost_at), Some(heartbeat_at)) || (clock_moved_back && heartbeat_at <= now)
+}
+
+/// Returns `true` if an agent isn't lost, or has sent a heartbeat that [`plan`] hasn't seen yet.
+pub fn is_online(lost_at: Option<Timestamp>, heartbeat_at: Option<Timestamp>) -> bool {
+    lost_at.is_none() || heartbeat_at > lost_at
 }
 
 #[cfg(test)]

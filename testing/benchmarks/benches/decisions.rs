@@ -175,7 +175,6 @@ fn paging_candidate(
         paged: false,
         is_undelivered: false,
         quorum_failed_at: None,
-        others_healthy_at: None,
         notified_by_region: false,
         predates_upgrade: false,
         detected_late: false,

@@ -210,7 +210,6 @@ impl IncidentSimulator {
             interval: TimeDelta::ZERO,
             recovery_window: TimeDelta::ZERO,
             suppression: None,
-            others_healthy_at: None,
             notified_by_region: false,
             predates_upgrade: false,
             detected_late: false,

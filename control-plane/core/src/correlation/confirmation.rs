@@ -19,8 +19,7 @@ use serde::{Deserialize, Serialize};
 /// The window over which confirmations are rate limited.
 pub const RATE_LIMIT_WINDOW: TimeDelta = TimeDelta::from_mins(1);
 /// Maximum number of times that one agent's failures can trigger confirmation checks per rate limit
-/// window. A broken agent can't use up the organisation's limit. A lower value would let one team's
-/// large outage delay the confirmation of another team's.
+/// window, so that a broken agent can't use up the organisation's limit.
 pub const MAX_PER_AGENT: u32 = MAX_PER_ORGANISATION * 2 / 3;
 /// Number of rounds per [`HOST_LOAD_WINDOW`] that any host may receive, however few monitors it has.
 pub const MAX_PER_HOST: u32 = 6;
@@ -32,6 +31,12 @@ pub const EXTRA_CHECKS_PER_SCHEDULED_CHECK: u32 = 2;
 pub const HOST_LOAD_WINDOW: TimeDelta = TimeDelta::from_secs(70);
 /// Maximum number of confirmations per window for one organisation.
 pub const MAX_PER_ORGANISATION: u32 = 240;
+/// Number of further rounds per window for each [`Audience`](crate::ids::Audience), once the agent's
+/// or organisation's limit is reached. One team's large outage would otherwise delay other teams'
+/// alerts and recoveries until their scheduled checks.
+pub const RESERVED_PER_AUDIENCE: u32 = 60;
+/// Maximum number of reserved rounds per window for all audiences together.
+pub const MAX_RESERVED: u32 = 8 * RESERVED_PER_AUDIENCE;
 /// Minimum time between two requests for confirmation checks of a monitor, so that a flapping
 /// region doesn't cause the target to be checked constantly.
 pub const COOLDOWN: TimeDelta = TimeDelta::from_secs(30);
@@ -95,6 +100,9 @@ pub struct ConfirmationCounts {
     /// The host's scheduled checks per minute.
     #[serde(default)]
     pub usual_checks: u32,
+    /// Rounds taken from the reserve of the monitor's audience, if that reserve is available.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reserved_count: Option<u32>,
 }
 
 /// The part of a limit that a round may use, in thirds.
@@ -114,8 +122,9 @@ impl Share {
 impl ConfirmationCounts {
     /// Returns the first rate limit that rules out confirming a failure, if any.
     pub fn reached_limit(self) -> Option<SkipReason> {
+        let agent_has_room = self.agent_count < MAX_PER_AGENT || self.reserve_has_room(Share::Full);
         let limits = [
-            (self.agent_count >= MAX_PER_AGENT, SkipReason::AgentLimit),
+            (!agent_has_room, SkipReason::AgentLimit),
             (!self.host_has_room(Share::Full), SkipReason::HostLimit),
             (!self.organisation_has_room(Share::Full), SkipReason::OrganisationLimit),
         ];
@@ -145,7 +154,11 @@ impl ConfirmationCounts {
     }
 
     fn organisation_has_room(self, share: Share) -> bool {
-        self.organisation_count < share.of(MAX_PER_ORGANISATION)
+        self.organisation_count < share.of(MAX_PER_ORGANISATION) || self.reserve_has_room(share)
+    }
+
+    fn reserve_has_room(self, share: Share) -> bool {
+        self.reserved_count.is_some_and(|count| count < share.of(RESERVED_PER_AUDIENCE))
     }
 }
 

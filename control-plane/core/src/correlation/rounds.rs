@@ -4,7 +4,7 @@
 //! control plane starts the others itself, for one of the reasons in [`Trigger`].
 
 use super::confirmation::MIN_RECHECK_INTERVAL;
-use crate::ids::MonitorId;
+use crate::ids::{Audience, MonitorId};
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -66,6 +66,8 @@ pub struct RecentRound {
     pub requested_at: Timestamp,
     /// Whether the round is still waiting for its turn (see [`crate::pacing`]).
     pub is_held: bool,
+    /// The audience whose reserve the round used. Unset if it counts towards the shared limits.
+    pub reserved_for: Audience,
 }
 
 /// When a monitor's checks last showed a failure, and when they last suggested a recovery.

@@ -5,11 +5,11 @@
 
 use super::{MonitorWithRegions, RecheckAvailability};
 use crate::correlation::confirmation::{
-    ConfirmationCounts, HOST_LOAD_WINDOW, LastConfirmation, MAX_PER_HOST, RATE_LIMIT_WINDOW,
-    max_duration,
+    ConfirmationCounts, HOST_LOAD_WINDOW, LastConfirmation, MAX_PER_AGENT, MAX_PER_HOST,
+    MAX_RESERVED, RATE_LIMIT_WINDOW, max_duration,
 };
 use crate::correlation::{RecentRound, Trigger};
-use crate::ids::{ConfirmationId, MonitorId, RegionId};
+use crate::ids::{Audience, ConfirmationId, MonitorId, RegionId};
 use crate::pacing::endpoint_key;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::limits::MAX_CONFIRMATION_TTL;
@@ -28,6 +28,8 @@ pub struct ConfirmationBudget {
     /// Each monitor's latest confirmation or early check, with the revision that it applied to.
     pub latest_by_monitor: BTreeMap<MonitorId, (i64, LastConfirmation)>,
     pub targets: Vec<ConfirmationTarget>,
+    /// The audiences of the monitors that may use their reserve. See [`Self::may_need_reserves`].
+    pub audiences: BTreeMap<MonitorId, Audience>,
 }
 
 /// An agent that can run confirmation checks of a monitor.
@@ -62,6 +64,8 @@ pub struct NewConfirmation {
     pub max_failures: u32,
     pub requested_at: Timestamp,
     pub expires_at: Timestamp,
+    /// See [`RecentRound::reserved_for`].
+    pub reserved_for: Audience,
 }
 
 /// A request for a round of checks, and the `(region ID, agent ID)` pairs that will run them.
@@ -81,13 +85,25 @@ impl<'a> Origin<'a> {
             Self::Trigger(trigger) => trigger.as_str(),
         }
     }
+
+    fn is_allowed(self, counts: ConfirmationCounts) -> bool {
+        match self {
+            Self::Failure { .. } => counts.reached_limit().is_none(),
+            Self::Trigger(trigger) => counts.allows(trigger),
+        }
+    }
 }
 
 impl ConfirmationBudget {
-    /// Returns whether the organisation's limit leaves room for rechecks. Only requires
-    /// `recent_rounds` to be loaded.
-    pub fn recheck_availability(&self) -> RecheckAvailability {
-        if self.has_room_for(Trigger::Recheck) {
+    /// Returns `true` if rounds for this many monitors could reach a shared limit, so that
+    /// `audiences` must be loaded.
+    pub fn may_need_reserves(&self, monitor_count: usize) -> bool {
+        self.recent_rounds.len() + monitor_count >= MAX_PER_AGENT as usize
+    }
+
+    /// Returns whether the limits leave room for a recheck, whatever the load on the monitor's host.
+    pub fn recheck_availability(&self, monitor_id: MonitorId) -> RecheckAvailability {
+        if self.has_room_in_limits(monitor_id, Origin::Trigger(Trigger::Recheck)) {
             RecheckAvailability::Available
         } else {
             RecheckAvailability::RateLimited
@@ -117,6 +133,27 @@ impl ConfirmationBudget {
         self.count(Origin::Trigger(trigger), None).allows(trigger)
     }
 
+    /// Returns `true` if the shared limits or the monitor's reserve allow another round.
+    pub(super) fn has_room_in_limits(&self, monitor_id: MonitorId, origin: Origin<'_>) -> bool {
+        let reserved_count = self.count_reserved(monitor_id);
+        origin.is_allowed(ConfirmationCounts { reserved_count, ..self.count(origin, None) })
+    }
+
+    /// Counts the recent rounds that the monitor's audience took from its reserve. Returns `None`
+    /// if the reserve is unavailable.
+    fn count_reserved(&self, monitor_id: MonitorId) -> Option<u32> {
+        let audience = self.audiences.get(&monitor_id)?;
+        let mut total = 0;
+        let mut count = 0;
+        for round in &self.recent_rounds {
+            if !round.reserved_for.is_unset() && self.now - round.requested_at < RATE_LIMIT_WINDOW {
+                total += 1;
+                count += u32::from(round.reserved_for == *audience);
+            }
+        }
+        (total < MAX_RESERVED).then_some(count)
+    }
+
     /// Returns the counts that limit a round of up to `max_failures` checks per region.
     pub(super) fn counts_for(
         &self,
@@ -130,6 +167,7 @@ impl ConfirmationBudget {
         ConfirmationCounts {
             host_checks: counts.host_checks.saturating_add(max_checks),
             usual_checks: self.usual_checks.get(&host).copied().unwrap_or(0),
+            reserved_count: self.count_reserved(monitor.monitor_id),
             ..counts
         }
     }
@@ -138,18 +176,18 @@ impl ConfirmationBudget {
     /// a budget of their own.
     pub(super) fn count(&self, origin: Origin<'_>, host: Option<&str>) -> ConfirmationCounts {
         let origin = origin.as_str();
-        let is_reserved = |origin: &str| origin == Trigger::SuppressionEnded.as_str();
+        let is_fresh = |origin: &str| origin == Trigger::SuppressionEnded.as_str();
         let rounds = self.recent_rounds.iter();
 
         let mut counts = ConfirmationCounts::default();
-        for round in rounds.filter(|round| is_reserved(&round.origin) == is_reserved(origin)) {
+        for round in rounds.filter(|round| is_fresh(&round.origin) == is_fresh(origin)) {
             let age = self.now - round.requested_at;
             let is_same_host = Some(&*round.host) == host;
             if is_same_host && age < HOST_LOAD_WINDOW {
                 counts.host_count += 1;
                 counts.host_checks = counts.host_checks.saturating_add(round.max_checks);
             }
-            if age < RATE_LIMIT_WINDOW {
+            if age < RATE_LIMIT_WINDOW && round.reserved_for.is_unset() {
                 counts.agent_count += u32::from(round.origin == origin);
                 counts.organisation_count += 1;
             }
@@ -173,6 +211,9 @@ impl ConfirmationBudget {
         let lifetime =
             max_duration(max_failures, timeout).min(TimeDelta::from_std(MAX_CONFIRMATION_TTL));
 
+        let needs_reserve = !origin.is_allowed(self.count(origin, None));
+        let audience = self.audiences.get(&monitor.monitor_id).filter(|_| needs_reserve);
+
         let round = NewConfirmation {
             id: new_id(),
             monitor_id: monitor.monitor_id,
@@ -189,6 +230,7 @@ impl ConfirmationBudget {
             max_failures,
             requested_at: self.now,
             expires_at: self.now.saturating_add(lifetime),
+            reserved_for: audience.copied().unwrap_or_default(),
         };
         self.recent_rounds.push(RecentRound {
             monitor_id: round.monitor_id,
@@ -197,6 +239,7 @@ impl ConfirmationBudget {
             max_checks: max_checks(max_failures, regions.len()),
             requested_at: self.now,
             is_held: true,
+            reserved_for: round.reserved_for,
         });
         Some((round, regions))
     }
@@ -235,6 +278,7 @@ mod tests {
     fn minimum_allowance_is_not_added_to_exhausted_host_budget() {
         let round = |number| RecentRound {
             is_held: false,
+            reserved_for: Audience::default(),
             monitor_id: MonitorId::from_u128(number),
             origin: Trigger::HostOutage.as_str().to_owned(),
             host: "edge.example".to_owned(),

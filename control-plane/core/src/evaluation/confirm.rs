@@ -69,19 +69,20 @@ impl FailureStreak {
 
 impl ConfirmationBudget {
     /// Returns `false` if `changes` can't start a round, whatever the load on the monitor's host.
-    /// Only requires `recent_rounds` to be loaded.
+    /// Only requires `recent_rounds` and `audiences` to be loaded.
     pub fn may_start_round(&self, monitor: &MonitorWithRegions, changes: &MonitorChanges) -> bool {
         let Some(input) = &changes.input else { return false };
         let may_confirm = |streak: &FailureStreak| {
-            let counts = self.count(streak.origin(), None);
-            counts.reached_limit().is_none()
+            let counts = ConfirmationCounts::default();
+            self.has_room_in_limits(monitor.monitor_id, streak.origin())
                 && matches!(
                     self.decide(monitor, &input.evaluation, streak, counts),
                     Decision::Request { .. }
                 )
         };
+        let recheck = Origin::Trigger(Trigger::Recheck);
         changes.failure_streaks.iter().any(may_confirm)
-            || (changes.is_recheck_due && self.has_room_for(Trigger::Recheck))
+            || (changes.is_recheck_due && self.has_room_in_limits(monitor.monitor_id, recheck))
     }
 
     fn try_confirm(

@@ -39,7 +39,7 @@ impl OutageSize {
         now: Timestamp,
     ) -> MonitorChanges {
         let mut changes = evaluate(snapshot, &[], group_wait, now);
-        self.recheck_availability().plan(snapshot, &mut changes, now);
+        self.recheck_availability(snapshot).plan(snapshot, &mut changes, now);
         changes
     }
 
@@ -54,18 +54,18 @@ impl OutageSize {
         if matches!(self, Self::Small) {
             return Deferrals::default();
         }
-        let rechecks = self.recheck_availability();
+        let rechecks = self.recheck_availability(snapshot);
         Deferrals {
             unchanged_until: unchanged_until(snapshot, changes, rechecks, now),
             regions_due_at: wait_for_regions(&snapshot.monitor, changes, now),
         }
     }
 
-    /// Returns whether monitors can be rechecked in an outage of this size.
-    pub fn recheck_availability(&self) -> RecheckAvailability {
+    /// Returns whether the monitor can be rechecked in an outage of this size.
+    pub fn recheck_availability(&self, snapshot: &MonitorSnapshot) -> RecheckAvailability {
         match self {
             Self::Small => RecheckAvailability::Available,
-            Self::Large(budget) => budget.recheck_availability(),
+            Self::Large(budget) => budget.recheck_availability(snapshot.monitor.monitor_id),
             Self::Huge => RecheckAvailability::RateLimited,
         }
     }

@@ -1,22 +1,22 @@
-//! Identifies who is responsible for a monitor, so that a guess about a common cause only merges
-//! alerts that go to the same recipients.
+//! Identifies who is responsible for a monitor, so that one team's outage can't affect another
+//! team's alerts.
 
 use super::{MonitorRouting, RecipientResolver};
+use crate::ids::{Audience, MonitorId};
 use crate::notification::route::Route;
 use crate::severity::Severity;
 use hyperverge_protocol::monitor::MonitorSpec;
-use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A digest of a monitor's recipients. Monitors with the same audience notify the same channels,
-/// and have the same escalation steps, hours and rotations.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Audience(pub u64);
-
-impl Audience {
-    pub(super) fn is_unset(&self) -> bool {
-        *self == Self::default()
+impl RecipientResolver {
+    /// Returns the audience of each of `monitors`.
+    pub fn audiences<'a>(
+        &self,
+        monitors: impl Iterator<Item = (MonitorId, &'a MonitorSpec)>,
+    ) -> BTreeMap<MonitorId, Audience> {
+        let mut audiences = Audiences::new(self);
+        monitors.map(|(id, spec)| (id, audiences.for_monitor(spec))).collect()
     }
 }
 
@@ -47,7 +47,7 @@ impl<'a> Audiences<'a> {
         let channels = BTreeSet::from_iter(self.recipients.resolve(notify, &attributes));
         let rules: BTreeSet<String> =
             indices.iter().filter_map(|index| describe_rules(&routes[*index])).collect();
-        let digest = Sha256::digest(format!("{channels:?}{rules:?}"));
+        let digest = Sha256::digest(serde_json::to_vec(&(channels, rules)).unwrap_or_default());
         let audience = Audience(u64::from_be_bytes(std::array::from_fn(|index| digest[index])));
         self.known.insert(key, audience);
         audience
@@ -66,5 +66,7 @@ fn describe_rules(route: &Route) -> Option<String> {
     if is_unconditional {
         return None;
     }
-    Some(format!("{:?}", (&matcher.severity, &matcher.scope, channels, escalate, hours, rotation)))
+    // Groups store their audience, so use the routes' stored form, which upgrades don't change.
+    let rules = (&matcher.severity, &matcher.scope, channels, escalate, hours, rotation);
+    serde_json::to_string(&rules).ok()
 }

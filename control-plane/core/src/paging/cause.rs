@@ -1,7 +1,7 @@
 //! Finds the common cause of incidents that start at about the same time.
 
 use super::{Audience, Candidate, Input, Parent, ParentState};
-use crate::correlation::Verdict;
+use crate::correlation::{Scope, Verdict};
 use crate::ids::IncidentId;
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
@@ -307,6 +307,18 @@ pub(super) fn failed_together(input: &Input, a: &Candidate, b: &Candidate) -> bo
         && !is_new_problem(input, b, a.started_at)
 }
 
+/// Returns `true` if a failed dependency explains the candidate's outage, and there is no evidence
+/// for `kind`. Only a healthy check from another region is evidence against a region.
+pub(super) fn is_overruled_by_dependency(
+    kind: CauseKind,
+    candidate: &Candidate,
+    dependency_outages: &BTreeSet<IncidentId>,
+) -> bool {
+    let lacks_evidence = kind == CauseKind::Failure
+        || (kind == CauseKind::Region && candidate.scope == Scope::Global);
+    lacks_evidence && dependency_outages.contains(&candidate.incident_id)
+}
+
 /// Incidents with a common cause.
 #[derive(Debug)]
 pub(super) struct Cluster {
@@ -318,16 +330,23 @@ pub(super) struct Cluster {
 /// Partitions the candidates indexed by `pool` into clusters, largest first.
 ///
 /// Ties go to the more specific cause. Candidates that share no cause are omitted.
-pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
+pub(super) fn find_clusters(
+    input: &Input,
+    pool: &[usize],
+    dependency_outages: &BTreeSet<IncidentId>,
+) -> Vec<Cluster> {
     let mut by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
     for position in pool {
-        for cause in possible_causes(&input.candidates[*position]) {
-            by_cause.entry(cause).or_default().push(*position);
+        let candidate = &input.candidates[*position];
+        for cause in possible_causes(candidate) {
+            if !is_overruled_by_dependency(cause.kind, candidate, dependency_outages) {
+                by_cause.entry(cause).or_default().push(*position);
+            }
         }
     }
     by_cause.retain(|cause, members| {
         members.sort_by_key(|position| start_sort_key(&input.candidates[*position]));
-        members.len() >= min_cluster_size(input, cause, members)
+        members.len() >= cause.min_group_size()
     });
 
     let mut clusters = Vec::new();
@@ -337,7 +356,7 @@ pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
             .iter()
             .map(|(cause, members)| (cause, earliest_concurrent_members(input, cause, members)))
             .filter(|(cause, members)| {
-                count_subjects(input, members) >= min_cluster_size(input, cause, members)
+                count_subjects(input, members) >= cause.min_group_size()
                     && is_likely_cause(input, cause, members.len())
                     && !is_likely_coincidence(input, cause, members)
             })
@@ -348,7 +367,7 @@ pub(super) fn find_clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
         clustered_indices.extend(members.iter().copied());
         by_cause.retain(|cause, members| {
             members.retain(|member| !clustered_indices.contains(member));
-            members.len() >= min_cluster_size(input, cause, members)
+            members.len() >= cause.min_group_size()
         });
         clusters.push(Cluster { cause, members });
     }
@@ -382,23 +401,7 @@ fn earliest_concurrent_members(input: &Input, cause: &Cause, members: &[usize]) 
             .filter(|member| is_concurrent(&input.candidates[*first], &input.candidates[**member]));
         concurrent_members.copied().collect::<Vec<_>>()
     });
-    runs.into_iter()
-        .find(|run| run.len() >= min_cluster_size(input, cause, run))
-        .unwrap_or_default()
-}
-
-/// Returns how many incidents must share `cause` to be grouped.
-///
-/// Two are enough if both monitors run in the same single region and no other monitor there is
-/// healthy. The region's own network must then be failing.
-fn min_cluster_size(input: &Input, cause: &Cause, members: &[usize]) -> usize {
-    let all_failing =
-        input.population.get(cause).is_some_and(|total| *total as usize == members.len());
-    let fails_everywhere = |position: &usize| input.candidates[*position].is_global();
-    match cause.kind {
-        CauseKind::Region if all_failing && members.iter().all(fails_everywhere) => 2,
-        _ => cause.min_group_size(),
-    }
+    runs.into_iter().find(|run| run.len() >= cause.min_group_size()).unwrap_or_default()
 }
 
 /// Returns `true` if the incidents are probably unrelated and should get separate notifications.

@@ -70,6 +70,7 @@ use crate::time::{TimeDelta, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use crate::ids::Audience;
 pub use affected::AffectedMonitors;
 pub use alerts::{
     AlertChanges, AlertKey, AlertLevel, AlertMembership, AlertMessage, AlertSnapshot,
@@ -77,7 +78,6 @@ pub use alerts::{
     RESUME_GRACE_PERIOD, ReconcileRequest, SeverityChange, forecast, link_coverage,
     reconcile_alerts,
 };
-pub use audience::Audience;
 pub use cause::{Cause, CauseKind, shared_causes};
 pub use changes::{
     Membership, PagingChanges, PostponedNotification, ProcessedNotification, Settlement,
@@ -177,11 +177,6 @@ pub struct Candidate {
     /// The silence or maintenance window that currently applies to the incident.
     #[serde(rename = "hold")]
     pub suppression: Option<ActiveSuppression>,
-    /// For a single-region monitor, when that region last found any other target healthy. `None` if
-    /// the monitor has several regions, its target responded, or the region checks nothing else
-    /// for the same recipients.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub others_healthy_at: Option<Timestamp>,
     /// Whether the monitor has no data only because its regions are offline. Offline regions are
     /// already reported by separate incidents.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -222,13 +217,6 @@ pub struct Candidate {
     /// after control plane downtime or confirming its first failure.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_region: bool,
-}
-
-impl Candidate {
-    /// Returns `true` if every region with data is failing.
-    fn is_global(&self) -> bool {
-        self.scope == Scope::Global
-    }
 }
 
 /// A notification request that hasn't been acted on yet.

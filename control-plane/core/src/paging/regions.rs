@@ -108,14 +108,6 @@ fn final_outcome(
     (latest.started_at > since.max(incident.started_at)).then_some(latest.state)
 }
 
-/// Returns the monitor's only region, unless the failure shows that the region's network works.
-pub(super) fn unverified_sole_region(incident: &Incident) -> Option<&str> {
-    match incident.regions.as_slice() {
-        [region] if !has_response(incident) => Some(&region.region),
-        _ => None,
-    }
-}
-
 /// Returns `true` if the incident's failure shows that the network works.
 fn has_response(incident: &Incident) -> bool {
     incident.cause.as_deref().is_some_and(|cause| REASONS_WITH_RESPONSE.contains(&cause))

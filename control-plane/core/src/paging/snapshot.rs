@@ -4,10 +4,10 @@ use super::audience::Audiences;
 use super::job_grace::JobMaintenance;
 use super::late::is_detected_late;
 use super::parents::PARENT_WAIT_TIMEOUT;
-use super::regions::{suspect_regions, unverified_sole_region};
+use super::regions::suspect_regions;
 use super::stored_reason::StoredReason;
 use super::{
-    AffectedMonitors, AlertDecision, Audience, Candidate, Group, GroupingAttributes, Input, Parent,
+    AffectedMonitors, AlertDecision, Candidate, Group, GroupingAttributes, Input, Parent,
     ParentState, PassedCheck, PendingNotification, RecipientResolver, StoredGroup,
     SuppressionHistory, SuppressionPhase, network_prefix, outage_suppresses,
 };
@@ -24,7 +24,6 @@ use crate::objective::ObjectiveSpec;
 use crate::people::teams::TEAM_LABEL;
 use crate::severity::Severity;
 use crate::time::{TimeDelta, Timestamp};
-use crate::vantage::HealthyTargets;
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
@@ -73,9 +72,6 @@ pub struct PagingSnapshot {
     pub uncertain_starts: BTreeSet<IncidentId>,
     /// How long a new outage's alert waits for related outages.
     pub group_wait: TimeDelta,
-    /// The targets that each region finds healthy, keyed by region name. Loaded only if a
-    /// single-region monitor is down.
-    pub healthy_targets: BTreeMap<String, HealthyTargets>,
     /// Names of the regions that have an incident because they are offline.
     pub offline_regions: BTreeSet<String>,
     /// The monitors affected by each offline agent or region, keyed by incident ID.
@@ -246,7 +242,6 @@ impl PagingSnapshot {
         let mut decisions = self.decide_alerts(now);
 
         let mut audiences = Audiences::new(recipients);
-        let last_healthy_times = self.last_healthy_times(&mut audiences);
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
             let mut notifications =
@@ -264,11 +259,7 @@ impl PagingSnapshot {
                 } else {
                     GroupingAttributes::default()
                 };
-                let region = unverified_sole_region(incident);
                 candidates.push(Candidate {
-                    others_healthy_at: region.and_then(|region| {
-                        last_healthy_times.get(&(region, attributes.audience)).copied()
-                    }),
                     has_waited_for_group: was_delayed,
                     decision: decisions.remove(&incident.id).unwrap_or_default(),
                     suppression_phase: phases.get(&incident.id).copied().unwrap_or_default(),
@@ -399,7 +390,6 @@ impl PagingSnapshot {
                 failed_at,
             )
             .or_else(|| self.extended_maintenance(incident, failed_at)),
-            others_healthy_at: None,
             notified_by_region: self.is_covered_by_region_alert(incident),
             detected_late: is_detected_late(incident),
             decision: AlertDecision::Undecided,
@@ -462,22 +452,6 @@ impl PagingSnapshot {
             }
             Some(AlertDeliveryStatus::Failed) => true,
         }
-    }
-
-    /// Returns when each region last found any target healthy, for each audience that has healthy
-    /// monitors there. Other audiences have no later failures to wait for.
-    fn last_healthy_times(
-        &self,
-        audiences: &mut Audiences<'_>,
-    ) -> BTreeMap<(&str, Audience), Timestamp> {
-        let mut times = BTreeMap::new();
-        for (region, targets) in &self.healthy_targets {
-            for spec in &targets.monitors {
-                let key = (region.as_str(), audiences.for_monitor(spec));
-                times.extend(targets.last_checked_at.map(|at| (key, at)));
-            }
-        }
-        times
     }
 
     /// Returns `true` if the monitor has no data only because regions are offline, which is

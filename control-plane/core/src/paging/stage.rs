@@ -13,16 +13,13 @@ use crate::notification::suppression::SuppressionKind;
 use crate::subject::SubjectKind;
 use crate::time::{TimeDelta, Timestamp};
 
-/// Maximum time that a notification waits for a monitor's only region to check another target.
-const REGION_CHECK_TIMEOUT: TimeDelta = TimeDelta::from_secs(30);
-
 /// The next notification step for an incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum NotificationStep<'a> {
     /// No notification is due.
     Idle,
     /// The outage notification is waiting, but isn't suppressed. Either it isn't due yet, or it
-    /// needs the outage's start time or another check from the monitor's only region.
+    /// needs the outage's start time.
     OutagePending,
     /// The warning's notification isn't due yet. It may still be sent early if it is grouped with
     /// another warning.
@@ -229,7 +226,6 @@ fn step_for_new_outage<'a>(
     let step = match candidate.verdict {
         Verdict::Down => (find_suppression().or_else(|| delay_for_notify_after(candidate, now)))
             .or_else(|| delay_for_fresh_check(candidate, phase, now))
-            .or_else(|| delay_for_region_check(candidate, now))
             .or_else(|| {
                 awaits(AwaitedResults::StartTime).then_some(NotificationStep::OutagePending)
             }),
@@ -300,18 +296,6 @@ fn delay_for_parent<'a>(
         explanation: suppression.explanation.into(),
         down_parent: suppression.down_parent,
     })
-}
-
-/// Delays the alert for a single-region monitor until that region has checked another target. The
-/// result shows whether the region's own network has failed. Monitors that fail in the meantime
-/// share the notification.
-fn delay_for_region_check(
-    candidate: &Candidate,
-    now: Timestamp,
-) -> Option<NotificationStep<'static>> {
-    let region_unverified = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
-    (region_unverified && now - candidate.started_at < REGION_CHECK_TIMEOUT)
-        .then_some(NotificationStep::OutagePending)
 }
 
 fn delay_for_notify_after(

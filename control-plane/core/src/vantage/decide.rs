@@ -114,13 +114,6 @@ pub struct FleetSnapshot {
     pub incidents: Vec<(SubjectKind, String, Option<String>)>,
 }
 
-/// The monitors whose latest check from one region passed.
-#[derive(Debug, Clone, Default)]
-pub struct HealthyTargets {
-    pub monitors: Vec<Arc<MonitorSpec>>,
-    pub last_checked_at: Option<Timestamp>,
-}
-
 impl FleetSnapshot {
     /// Returns the IDs of the monitors that are failing for at least one agent.
     pub fn failing_monitors(&self) -> BTreeSet<MonitorId> {
@@ -178,24 +171,6 @@ impl FleetSnapshot {
             }
         }
         last_healthy
-    }
-
-    /// Returns the targets that each region last found healthy, keyed by region name.
-    pub fn healthy_targets_by_region(&self, now: Timestamp) -> BTreeMap<String, HealthyTargets> {
-        let mut regions: BTreeMap<String, HealthyTargets> = BTreeMap::new();
-        for entry in &self.assignments {
-            let Some(monitor) = self.monitors.get(&entry.monitor_id) else { continue };
-            let region = self.regions.iter().find(|(id, _)| *id == entry.region_id);
-            let stale_after = Thresholds::from_spec(&monitor.spec).stale_after;
-            let observation = entry.last_observation(stale_after, now);
-            let observation = observation.filter(|observation| observation.failing_since.is_none());
-            if let (Some((_, region)), Some(observation)) = (region, observation) {
-                let targets = regions.entry(region.clone()).or_default();
-                targets.last_checked_at = targets.last_checked_at.max(Some(observation.at));
-                targets.monitors.push(Arc::clone(&monitor.spec));
-            }
-        }
-        regions
     }
 
     /// Returns the names of the regions that check each monitor.

@@ -52,8 +52,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use decide::{
-    AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, HealthyTargets, TrustChanges,
-    evaluate_trust,
+    AgentTrust, AssignmentState, FleetMonitor, FleetSnapshot, TrustChanges, evaluate_trust,
 };
 pub(crate) use ignored::IgnoredFailure;
 pub use incidents::{distrusted_condition, trusted_condition};

@@ -43,7 +43,6 @@ pub(crate) fn down_candidate(number: u128, host: &str) -> Candidate {
         paged: false,
         is_undelivered: false,
         quorum_failed_at: None,
-        others_healthy_at: None,
         notified_by_region: false,
         predates_upgrade: false,
         detected_late: false,

@@ -43,8 +43,7 @@ impl<'a> NotificationRun<'a> {
         group_wait: TimeDelta,
         now: Timestamp,
     ) -> Result<Self, StoreError> {
-        let snapshot =
-            load::load_snapshot(tx, organisation_id, lazy_fleet, group_wait, now).await?;
+        let snapshot = load::load_snapshot(tx, organisation_id, group_wait, now).await?;
         let recipients = channels::load_recipient_resolver(tx, organisation_id, now).await?;
         let mut input = snapshot.planner_input(&recipients, now);
         input.population = neighbours::count_monitors_by_cause(

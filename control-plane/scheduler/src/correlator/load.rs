@@ -1,6 +1,5 @@
 //! Loads the pending notifications and failing monitors into a snapshot for planning.
 
-use super::fleet::LazyFleet;
 use super::history::load_outage_history;
 use super::{candidates, job_maintenance, offline};
 use crate::limits;
@@ -30,7 +29,6 @@ pub(super) const MAX_RESULT_AGE: TimeDelta = TimeDelta::from_mins(15);
 pub(super) async fn load_snapshot(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lazy_fleet: &mut LazyFleet,
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<PagingSnapshot, StoreError> {
@@ -64,14 +62,6 @@ pub(super) async fn load_snapshot(
     let pending_incidents: Vec<&Incident> =
         incidents.values().filter(|incident| pending_ids.contains(&incident.id)).collect();
     let mut snapshot = PagingSnapshot {
-        healthy_targets: offline::load_healthy_targets(
-            tx,
-            organisation_id,
-            &pending_incidents,
-            lazy_fleet,
-            now,
-        )
-        .await?,
         offline_regions: offline::load_offline_regions(tx, organisation_id, &pending_incidents)
             .await?,
         affected_monitors: load_affected_monitors(tx, organisation_id, &pending_incidents).await?,

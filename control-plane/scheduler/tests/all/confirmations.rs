@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::ids::RegionId;
+use hyperverge_control_core::ids::{Audience, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_store::confirmations::{self, NewConfirmation, OpenOrder};
@@ -30,6 +30,7 @@ async fn request_confirmation(fixture: &Fixture, expires_in: TimeDelta) -> NewCo
         target_host: "example.com".into(),
         endpoint: String::new(),
         cost: 1,
+        reserved_for: Audience::default(),
         max_failures: 2,
         requested_at: now,
         expires_at: now + expires_in,

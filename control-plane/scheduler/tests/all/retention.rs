@@ -3,6 +3,7 @@
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
+use hyperverge_control_core::ids::Audience;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::retention;
@@ -123,6 +124,7 @@ async fn confirmation_requests_are_deleted_after_result_retention_period() {
                 target_host: "example.com".into(),
                 endpoint: String::new(),
                 cost: 1,
+                reserved_for: Audience::default(),
                 max_failures: 2,
                 requested_at,
                 expires_at: requested_at + TimeDelta::from_mins(1),

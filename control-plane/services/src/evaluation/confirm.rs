@@ -14,7 +14,7 @@ use hyperverge_control_core::evaluation::{
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::{
-    StoreError, Tx, confirmations, monitor_hosts, organisations, states,
+    StoreError, Tx, channels, confirmations, monitor_hosts, organisations, states,
 };
 use std::collections::BTreeMap;
 
@@ -54,7 +54,7 @@ pub async fn request_checks(
         return Ok(stats);
     }
 
-    let mut budget = load_budget(tx, organisation_id, now).await?;
+    let mut budget = load_budget_with_reserves(tx, organisation_id, monitors, now).await?;
     let eligible_monitors: Vec<&MonitorWithRegions> = candidates
         .clone()
         .filter(|monitor| budget.may_start_round(&monitor.snapshot.monitor, &monitor.changes))
@@ -63,7 +63,8 @@ pub async fn request_checks(
     // Skip the lock if no monitor is eligible for a confirmation check. This is common in a large
     // outage, where the rate limits have been reached or the monitors are already down.
     if !eligible_monitors.is_empty() {
-        budget = lock_budget(tx, organisation_id, &eligible_monitors, now).await?;
+        let locked_budget = lock_budget(tx, organisation_id, &eligible_monitors, now).await?;
+        budget = ConfirmationBudget { audiences: budget.audiences, ..locked_budget };
     }
     budget.latest_by_monitor = confirmations::load_latest(tx, organisation_id, ids, now).await?;
 
@@ -117,8 +118,25 @@ pub async fn request_extra_checks(
     Ok(rounds.len() as u64)
 }
 
+/// Loads the recent rounds, and the audiences of `monitors` if they could need their reserves.
+pub(super) async fn load_budget_with_reserves(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitors: &[LoadedMonitor],
+    now: Timestamp,
+) -> Result<ConfirmationBudget, StoreError> {
+    let mut budget = load_budget(tx, organisation_id, now).await?;
+    if budget.may_need_reserves(monitors.len()) {
+        let recipients = channels::load_recipient_resolver(tx, organisation_id, now).await?;
+        let monitors = monitors.iter().map(|loaded| &loaded.snapshot.monitor);
+        budget.audiences =
+            recipients.audiences(monitors.map(|monitor| (monitor.monitor_id, &*monitor.spec)));
+    }
+    Ok(budget)
+}
+
 /// Loads the recent rounds, for rate limiting. The other fields of the budget are left empty.
-pub(super) async fn load_budget(
+async fn load_budget(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,

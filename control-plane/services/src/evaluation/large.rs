@@ -20,5 +20,6 @@ pub(super) async fn load_outage_size(
     if states::is_huge_outage(tx, organisation_id).await? {
         return Ok(OutageSize::Huge);
     }
-    Ok(OutageSize::Large(confirm::load_budget(tx, organisation_id, now).await?))
+    let budget = confirm::load_budget_with_reserves(tx, organisation_id, monitors, now).await?;
+    Ok(OutageSize::Large(budget))
 }

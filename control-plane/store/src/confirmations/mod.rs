@@ -23,7 +23,8 @@ use crate::{from_row, params};
 use hyperverge_control_core::correlation::confirmation::LastConfirmation;
 use hyperverge_control_core::correlation::{RecentRound, Trigger};
 use hyperverge_control_core::evaluation::{PlannedRound, max_checks};
-use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::ids::{Audience, MonitorId, OrganisationId};
+use hyperverge_control_core::liveness::is_online;
 use hyperverge_control_core::paging::FRESH_CHECK_LOOKBACK;
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -69,19 +70,21 @@ pub async fn load_recent(
     organisation_id: OrganisationId,
     since: Timestamp,
 ) -> Result<Vec<RecentRound>, StoreError> {
-    let sql = bulk_select_sql!(tx, "agent_id, host, max_checks, asked_at,
+    let sql = bulk_select_sql!(tx, "agent_id, host, max_checks, asked_at, reserved_for,
             CASE WHEN held_for_host IS NOT NULL AND settled_at IS NULL THEN 1 ELSE 0 END",
         bytes [], uuids ["monitor_id"],
         "FROM bursts WHERE organisation_id = $1 AND asked_at > $2");
     let rows = fetch_bulk(tx, sql, params![organisation_id, since]).await?;
-    let to_round = |(origin, host, max_checks, requested_at, held_flag, monitor_id)| RecentRound {
-        monitor_id,
-        origin,
-        host,
-        max_checks,
-        requested_at,
-        is_held: matches!(held_flag, 1u8),
-    };
+    let to_round =
+        |(origin, host, max_checks, requested_at, reserve, held_flag, monitor_id)| RecentRound {
+            monitor_id,
+            origin,
+            host,
+            max_checks,
+            requested_at,
+            is_held: matches!(held_flag, 1u8),
+            reserved_for: Audience(i64::cast_unsigned(reserve)),
+        };
     Ok(rows.into_iter().map(to_round).collect())
 }
 
@@ -143,18 +146,22 @@ pub async fn confirmation_targets(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<ConfirmationTarget>, StoreError> {
-    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id
+    let sql = crate::in_list_sql!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id,
+            g.lost_at, g.last_heartbeat_at
         FROM assignments a JOIN agents g
             ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.state = 'enrolled'
-            AND (g.lost_at IS NULL OR g.last_heartbeat_at > g.lost_at) AND a.monitor_id ", uuids "$2",
+            AND a.monitor_id ", uuids "$2",
         " ORDER BY a.monitor_id, a.region_id");
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| {
-        Ok(from_row!(row => ConfirmationTarget {
-            get: monitor_id, revision, region_id, agent_id;
-        }))
-    })
-    .await
+    let mut targets = Vec::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
+        if is_online(row.get("lost_at")?, row.get("last_heartbeat_at")?) {
+            targets.push(from_row!(row => ConfirmationTarget {
+                get: monitor_id, revision, region_id, agent_id;
+            }));
+        }
+    }
+    Ok(targets)
 }
 
 /// Stores rounds of confirmation checks that were planned together, with a request for each of their
@@ -186,11 +193,13 @@ async fn start_distinct_rounds(
     let insert_rounds = crate::with_rows_sql!(tx, "$2",
         [id uuid, monitor_id uuid, revision bigint, region_id uuid, agent_id text, host text,
          failures bigint, asked_at bigint, expires_at bigint, max_checks bigint,
-         held_for_host text, endpoint text, cost bigint],
+         held_for_host text, endpoint text, cost bigint, reserved_for bigint],
         "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
-            agent_id, host, failures, asked_at, expires_at, max_checks, held_for_host, endpoint, cost)
+            agent_id, host, failures, asked_at, expires_at, max_checks, held_for_host, endpoint, cost,
+            reserved_for)
         SELECT $1, id, monitor_id, revision, region_id,
-            agent_id, host, failures, asked_at, expires_at, max_checks, held_for_host, endpoint, cost FROM listed");
+            agent_id, host, failures, asked_at, expires_at, max_checks, held_for_host, endpoint, cost,
+            reserved_for FROM listed");
     let insert_orders = crate::with_rows_sql!(tx, "$2",
         [burst_id uuid, region_id uuid, agent_id text, expires_at bigint],
         "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
@@ -214,6 +223,7 @@ async fn start_distinct_rounds(
             "held_for_host": round.target_host,
             "endpoint": round.endpoint,
             "cost": round.cost,
+            "reserved_for": round.reserved_for.0.cast_signed(),
             "failures": round.max_failures,
             "asked_at": round.requested_at,
             "expires_at": round.expires_at,

@@ -25,6 +25,8 @@ APPLY_BATCH_SIZE = 500
 # Some monitors join an alert group after its first alert. The control plane reports those monitors
 # a minute after that alert.
 ALERT_GROUP_SETTLE_SECONDS = 60
+# The alert, one update with the monitors that failed later, and the recovery.
+MAX_OUTAGE_MESSAGES = 3
 WARM_UP_SECONDS = 15
 # Some background tasks run once a minute. The measurement must be long enough to include them.
 MEASUREMENT_SECONDS = 60
@@ -153,6 +155,15 @@ def was_notified(meter: PhaseMeter, monitor_prefix: str) -> bool:
     return any(f'"{monitor_prefix}'.encode() in body for body in meter.notifications)
 
 
+def count_outage_messages(meter: PhaseMeter) -> int:
+    return sum(b'"odd-' in body for body in meter.notifications)
+
+
+def has_recovered(meter: PhaseMeter) -> bool:
+    recoveries = (body for body in meter.notifications if b'"incident.resolved"' in body)
+    return any(b'"odd-' in body for body in recoveries)
+
+
 def has_ingestion_caught_up(meter: PhaseMeter) -> bool:
     return (
         meter.lag_seconds() < MAX_INGESTION_LAG_SECONDS
@@ -231,7 +242,7 @@ def measure_outage(meter: PhaseMeter, interval: int) -> OutageStats:
         "catching up",
         10 * interval,
         simulate_user=False,
-        until=lambda: has_ingestion_caught_up(meter),
+        until=lambda: has_ingestion_caught_up(meter) and has_recovered(meter),
         poll_interval=5,
     )
 
@@ -255,6 +266,7 @@ def evaluate_general_goals(
     # Half of the generated monitors fail, plus the two unrelated monitors.
     expected_down = monitor_count // 2 + 2
     alert_seconds = stats.unrelated_alert.seconds + stats.same_channel_alert.seconds
+    message_count = count_outage_messages(meter)
     max_megabytes = 300 if monitor_count <= MAX_MONITORS_FOR_STRICT_GOALS else 1_024
     outage_phases = [*stats.phases_with_console_requests, stats.unrelated_alert, stats.sustained]
     max_lag = max(phase.lag_seconds for phase in outage_phases)
@@ -265,6 +277,9 @@ def evaluate_general_goals(
     return {
         f"each failing monitor is down, not {stats.down_count}": stats.down_count == expected_down,
         "no notification mentions a healthy monitor": not was_notified(meter, "even-"),
+        f"the large outage sends at most {MAX_OUTAGE_MESSAGES} messages, not {message_count}": (
+            message_count <= MAX_OUTAGE_MESSAGES
+        ),
         "everything resolves": stats.is_resolved,
         "the control plane catches up": has_ingestion_caught_up(meter),
         "unrelated outages are notified within 30 s": alert_seconds < 30,
@@ -312,6 +327,7 @@ def run(
 
         warm_up(meter, interval)
         stats = measure_outage(meter, interval)
+        print(f"{count_outage_messages(meter)} notifications were about the large outage")
         goals = evaluate_general_goals(meter, stats, monitor_count)
         if monitor_count <= MAX_MONITORS_FOR_STRICT_GOALS:
             goals |= evaluate_efficiency_goals(stats, len(REGIONS) * monitor_count / interval)

@@ -5,6 +5,7 @@ use super::database::{ConfirmationRow, Database, OrderRow};
 use super::evaluation::load_monitor;
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ControlEvent, StoredResult};
+use super::paging::recipient_resolver;
 use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex, Topology};
 use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::correlation::confirmation::{HOST_LOAD_WINDOW, LastConfirmation};
@@ -14,6 +15,7 @@ use hyperverge_control_core::evaluation::{
     PlannedRound, confirm, early_checks, max_checks,
 };
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
+use hyperverge_control_core::liveness::is_online;
 use hyperverge_control_core::results::ConfirmationOrder;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::outcome::Outcome;
@@ -39,6 +41,7 @@ pub(super) fn request_confirmations(
     }
 
     let mut budget = load_budget(db, topology, &monitors, now);
+    load_reserves(&mut budget, topology, &monitors);
     let pairs = || candidates().map(|(monitor, changes)| (monitor, changes));
     let eligible_ids: BTreeSet<MonitorId> = pairs()
         .filter(|(monitor, changes)| budget.may_start_round(monitor, changes))
@@ -126,6 +129,7 @@ fn store_rounds(
             expires_at: round.expires_at,
             is_finished: false,
             is_held: true,
+            reserved_for: round.reserved_for,
         };
         db.confirmations.put(id, row);
         if trigger.is_none_or(Trigger::is_early_check) {
@@ -203,6 +207,7 @@ pub(super) fn load_budget(
         max_checks: row.max_checks,
         is_held: row.is_held && !row.is_finished,
         requested_at: row.requested_at,
+        reserved_for: row.reserved_for,
     });
     let hosts: BTreeSet<String> = monitors.iter().copied().map(host_of).collect();
     let usual_checks = hosts.into_iter().map(|host| {
@@ -219,6 +224,20 @@ pub(super) fn load_budget(
         usual_checks: usual_checks.collect(),
         latest_by_monitor: latest_requests.collect(),
         targets: monitors.iter().flat_map(|monitor| load_targets(db, topology, *monitor)).collect(),
+        audiences: BTreeMap::new(),
+    }
+}
+
+/// Adds the audiences of `monitors` to the budget, if they could need their reserves.
+pub(super) fn load_reserves(
+    budget: &mut ConfirmationBudget,
+    topology: &Topology,
+    monitors: &[MonitorIndex],
+) {
+    if budget.may_need_reserves(monitors.len()) {
+        let monitors = monitors.iter().map(|index| &topology.monitors[*index]);
+        budget.audiences = recipient_resolver(topology, budget.now)
+            .audiences(monitors.map(|monitor| (monitor.id, &*monitor.spec)));
     }
 }
 
@@ -243,7 +262,7 @@ fn load_targets(
         let assignment = db.assignments.get(&(monitor, *region))?;
         let heartbeat_at = db.heartbeats.get(&assignment.agent).map(|beat| beat.received_at);
         let lost_at = db.offline_since.get(&assignment.agent).copied();
-        (lost_at.is_none() || heartbeat_at > lost_at).then(|| ConfirmationTarget {
+        is_online(lost_at, heartbeat_at).then(|| ConfirmationTarget {
             monitor_id: topology.monitors[monitor].id,
             revision: assignment.revision,
             region_id: topology.regions[*region].id,

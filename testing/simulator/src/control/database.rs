@@ -13,7 +13,7 @@ use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::heartbeat::PingHistory;
 use hyperverge_control_core::history::Revision;
-use hyperverge_control_core::ids::ActorId;
+use hyperverge_control_core::ids::{ActorId, Audience};
 use hyperverge_control_core::incident::{Announcement, Details};
 use hyperverge_control_core::liveness::GatewayRun;
 use hyperverge_control_core::notification::NoticeKind;
@@ -153,6 +153,7 @@ pub struct ConfirmationRow {
     pub is_finished: bool,
     /// Whether the round is waiting for its turn.
     pub is_held: bool,
+    pub reserved_for: Audience,
 }
 
 /// The confirmation request sent to one region's agent, and its results so far.

@@ -75,7 +75,7 @@ fn evaluate_with(
             None => db.unchanged_until.remove(&monitor),
         }
         let is_rate_limited =
-            outage_size.recheck_availability() == RecheckAvailability::RateLimited;
+            outage_size.recheck_availability(&snapshot) == RecheckAvailability::RateLimited;
         let decisions = [
             deferrals.unchanged_until.map(|_| OverloadDecision::EvaluationPostponed),
             deferrals.regions_due_at.map(|_| OverloadDecision::RegionsAwaited),

@@ -29,7 +29,9 @@ pub(super) fn load_outage_size(
     if i64::try_from(unhealthy_pairs.count()).unwrap_or(i64::MAX) > limits.huge_outage_pairs {
         return OutageSize::Huge;
     }
-    OutageSize::Large(confirmations::load_budget(db, topology, &[], now))
+    let mut budget = confirmations::load_budget(db, topology, &[], now);
+    confirmations::load_reserves(&mut budget, topology, monitors);
+    OutageSize::Large(budget)
 }
 
 /// Returns `true` if periodic evaluation skips the monitor, because its state can't change yet and

@@ -88,10 +88,6 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         Some((name, load_parent_facts(db, topology, index, now)?))
     });
 
-    let is_single_region_outage =
-        |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
-    let has_single_region_outage =
-        pending_ids.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
     let mut snapshot = PagingSnapshot {
         passed_checks: BTreeMap::new(),
         resumed_at: resumed_at(db, now),
@@ -99,11 +95,6 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
         delivery_statuses: rows()
             .map(|(id, _)| (number_to_uuid(id), delivery_status(db, id)))
             .collect(),
-        healthy_targets: if has_single_region_outage {
-            trust::load_fleet(db, topology).healthy_targets_by_region(now)
-        } else {
-            BTreeMap::new()
-        },
         offline_regions: offline_regions(db, topology),
         affected_monitors: affected_monitors(db, topology, &pending_ids),
         objectives: BTreeMap::new(),

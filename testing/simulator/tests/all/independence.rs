@@ -136,9 +136,9 @@ fn failed_dependency_is_named_although_others_have_the_same_error() {
             { name = "service", target = "https://service-#.example/", interval = "5s", timeout = "2s", copies = 4, hosts = 4, depends_on = ["database"] },
             { name = "site", target = "https://site-#.example/", interval = "5s", timeout = "2s", copies = 5, hosts = 5 },
         ]
-        faults = [{ kind = "status", at = "3m", for = "1m", monitors = ["*"] }]
+        faults = [{ kind = "KIND", at = "3m", for = "1m", monitors = ["*"] }]
     "#;
-    for scenario in variants(text).iter().step_by(3) {
+    for scenario in &variants(text) {
         let alerts = alerts(scenario);
         let names_dependency =
             |alert: &NotificationRecord| alert.summary.starts_with("database is down, affecting");
@@ -157,4 +157,33 @@ fn timeouts_after_connecting_do_not_blame_the_only_region() {
     let groups = simulate(&read(text, "slow").unwrap(), 1).groups;
     let causes: Vec<&str> = groups.iter().map(|group| group.cause_kind.as_str()).collect();
     assert_eq!(causes, ["failure"]);
+}
+
+#[test]
+fn another_teams_large_outage_leaves_extra_checks_for_my_alert_and_recovery() {
+    let text = r#"
+        settle = "3m"
+        regions = ["eu-west", "us-east"]
+        channels = ["default", "neighbour"]
+        monitors = [
+            { name = "shop", target = "https://shop.example/" },
+            { name = "neighbour", target = "https://neighbour-#.example/", copies = 400, hosts = 400, notify = ["neighbour"] },
+        ]
+        faults = [
+            { kind = "status", at = "150s", for = "100s", monitors = ["shop"] },
+            { kind = "status", at = "2m", for = "110s", monitors = ["neighbour*"] },
+        ]
+        "#;
+
+    let report = simulate_pair(&read(text, "large outage").unwrap(), 1);
+
+    assert!(report.ok, "{:#?}", report.violations);
+}
+
+#[test]
+fn neighbours_results_do_not_delay_or_group_alerts_in_one_region() {
+    for seed in [340, 417, 777] {
+        let summary = campaign::run(Mode::Independent, seed, 1);
+        assert!(summary.failed_seeds.is_empty(), "{summary}");
+    }
 }

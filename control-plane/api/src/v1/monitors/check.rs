@@ -15,7 +15,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::assignment;
-use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
+use hyperverge_control_core::ids::{Audience, ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::pacing::endpoint_key;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
@@ -120,6 +120,7 @@ async fn request_check(
         target_host: monitor.spec.target_host(),
         cost: check_cost(&monitor.spec),
         endpoint: endpoint_key(&monitor.spec),
+        reserved_for: Audience::default(),
         max_failures: 1,
         requested_at: now,
         expires_at: now + to_time_delta(response_timeout(&monitor)),

@@ -118,7 +118,7 @@ impl<'a> Planner<'a> {
         severity: Option<Severity>,
         low_priority: bool,
     ) {
-        let clusters = find_clusters(self.input, pool);
+        let clusters = find_clusters(self.input, pool, &self.dependency_outages);
         let mut grouped_indices = if low_priority {
             BTreeSet::new()
         } else {
@@ -176,7 +176,7 @@ impl<'a> Planner<'a> {
     /// has another cause.
     fn is_ruled_out(&self, group: &Group, candidate: &Candidate) -> bool {
         let kind = group.cause.kind;
-        if kind == CauseKind::Failure && self.dependency_outages.contains(&candidate.incident_id) {
+        if cause::is_overruled_by_dependency(kind, candidate, &self.dependency_outages) {
             return true;
         }
         let started_at = group.started_at.unwrap_or(group.latest_started_at);

@@ -3,7 +3,7 @@
 use crate::link::fake_agent::FakeAgent;
 use crate::link::site::{TestGateway, eventually};
 use hyperverge_control_base::clock;
-use hyperverge_control_core::ids::ConfirmationId;
+use hyperverge_control_core::ids::{Audience, ConfirmationId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_store::confirmations::{self, NewConfirmation};
@@ -26,6 +26,7 @@ async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> C
         target_host: "example.com".into(),
         endpoint: String::new(),
         cost: 1,
+        reserved_for: Audience::default(),
         max_failures: 2,
         requested_at: now,
         expires_at: now + TimeDelta::from_mins(1),
