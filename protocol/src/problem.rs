@@ -11,8 +11,21 @@ mod name;
 
 pub(crate) use name::redact_path;
 
+use crate::redaction::ELLIPSIS;
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
+
+/// Maximum length of an error message, which may quote its input.
+pub const MAX_MESSAGE_CHARS: usize = 2_000;
+
+/// Shortens an error message to [`MAX_MESSAGE_CHARS`], so that quoting a large input can't multiply
+/// its size.
+pub fn truncate_message(message: String) -> String {
+    match message.char_indices().nth(MAX_MESSAGE_CHARS) {
+        Some((end, _)) => format!("{}{ELLIPSIS}", &message[..end]),
+        None => message,
+    }
+}
 
 /// A validation error for one field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +40,7 @@ pub struct FieldProblem {
 impl FieldProblem {
     /// Creates an error for `field`, redacting any part of the path that could be a secret.
     pub fn new(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
-        Self { field: redact_path(field.as_ref()), rule: rule.into() }
+        Self { field: redact_path(field.as_ref()), rule: truncate_message(rule.into()) }
     }
 
     /// Returns an error that gives `value` and `range`, if the quantity `value` is outside `range`.

@@ -6,6 +6,7 @@ use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::fallback::FallbackSettings;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -111,7 +112,7 @@ pub struct NewChannel {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remind_every: Option<Span>,
     /// The time zone used in messages. Defaults to UTC.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
     pub time_zone: Option<String>,
     /// Whether to send a recovery notification when an incident is resolved. Defaults to true. Turn

@@ -6,6 +6,7 @@ use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::notification::month_day::MonthDay;
 use hyperverge_control_core::notification::repeat::{self, Day, NEVER};
 use hyperverge_control_core::notification::{Labels, suppression};
+use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -150,6 +151,7 @@ pub struct Repeats {
     pub monthly: Vec<MonthDay>,
     /// The time zone of the start time. Daylight saving time is taken into account.
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
+    #[serde(deserialize_with = "trimmed")]
     pub time_zone: String,
     /// When the window stops recurring. If null, it recurs indefinitely.
     #[serde(default)]

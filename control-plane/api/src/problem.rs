@@ -22,13 +22,13 @@
 //! | 500 | `internal` | Report the error, quoting `instance` |
 //! | 503 | `unavailable` | Retry after `Retry-After` seconds |
 
-use crate::limits::{MAX_ERROR_NAME_CHARS, MAX_ERRORS_PER_RESOURCE};
+use crate::limits::{MAX_BULK_ERRORS, MAX_ERROR_NAME_CHARS, MAX_ERRORS_PER_RESOURCE};
 use axum::response::{IntoResponse, Response};
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types::ProblemBody;
 use hyperverge_control_store::StoreError;
-use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::problem::{FieldProblem, truncate_message};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,7 +45,8 @@ pub struct Problem {
 
 impl Problem {
     fn new(status: StatusCode, detail: impl Into<String>) -> Self {
-        Self { status, detail: detail.into(), errors: Vec::new(), retry_after: None, source: None }
+        let detail = truncate_message(detail.into());
+        Self { status, detail, errors: Vec::new(), retry_after: None, source: None }
     }
 
     /// Creates a 400 error for a request that cannot be parsed.
@@ -60,11 +61,11 @@ impl Problem {
     }
 
     pub(crate) fn invalid_with_limit(problems: &[FieldProblem], max_errors: usize) -> Self {
-        let truncate_field = |problem: &FieldProblem| FieldProblem {
+        let truncate = |problem: &FieldProblem| FieldProblem {
             field: truncate_name(&problem.field),
-            rule: problem.rule.clone(),
+            rule: truncate_message(problem.rule.clone()),
         };
-        let errors: Vec<_> = problems.iter().take(max_errors).map(truncate_field).collect();
+        let errors: Vec<_> = problems.iter().take(max_errors).map(truncate).collect();
         let detail = match errors.first() {
             Some(first_error) if errors.len() == 1 => first_error.to_string().trim().to_owned(),
             Some(first_error) => {
@@ -266,6 +267,27 @@ impl Problem {
     }
 }
 
+/// Limits the total number of errors in a response that reports on many resources.
+#[derive(Debug, Default)]
+pub(crate) struct ErrorBudget {
+    used: usize,
+}
+
+impl ErrorBudget {
+    /// Returns the errors of one resource that still fit. The first is always kept, so that the
+    /// resource doesn't look valid.
+    pub(crate) fn admit(&mut self, mut errors: Vec<FieldProblem>) -> Vec<FieldProblem> {
+        errors.truncate(MAX_BULK_ERRORS.saturating_sub(self.used).max(1));
+        errors.shrink_to_fit();
+        self.used += errors.len();
+        errors
+    }
+
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.used >= MAX_BULK_ERRORS
+    }
+}
+
 /// Truncates a name to the length that may be quoted in an error.
 pub(super) fn truncate_name(name: &str) -> String {
     name.chars().take(MAX_ERROR_NAME_CHARS).collect()
@@ -350,6 +372,20 @@ mod tests {
         assert_eq!(problem.status, StatusCode::SERVICE_UNAVAILABLE);
         let body = serde_json::to_string(&problem.to_body("r-1")).expect("serialises");
         assert!(!body.contains("10.0.0.5"), "{body}");
+    }
+
+    #[test]
+    fn errors_are_limited_in_number_and_length() {
+        let text = "ä".repeat(100_000);
+        let error = FieldProblem { field: text.clone(), rule: text.clone() };
+        let body = Problem::invalid(vec![error; 101]).to_body("r-1");
+        assert_eq!(body.errors.len(), MAX_ERRORS_PER_RESOURCE);
+        assert!(body.errors.iter().all(|error| error.to_string().len() < 5_000));
+        assert!(Problem::conflict(text).detail.len() < 5_000);
+
+        let mut budget = ErrorBudget::default();
+        let counts = [0; 12].map(|_| budget.admit(body.errors.clone()).len());
+        assert_eq!(counts[9..], [100, 1, 1]);
     }
 
     #[test]

@@ -261,3 +261,26 @@ async fn routes_are_isolated_between_organisations() {
     assert_eq!((&result["told"], &result["routes"]), (&json!("defaults"), &json!([])));
     app.request(Method::DELETE, &channel_path, &token, Value::Null).await.assert_status(204);
 }
+
+#[tokio::test]
+async fn route_times_are_trimmed_and_limited_in_length() {
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    create_channel(&app, &token, "pager", false).await;
+    let route = |pad: &dyn Fn(&str) -> String| {
+        json!({ "name": "ops", "channels": ["pager"],
+            "hours": [{ "from": pad("9:00"), "until": pad("17:00"), "time_zone": pad("UTC") }],
+            "rotation": { "channels": ["pager"], "starts": pad("2020-01-06T09:00"), "time_zone": pad("UTC"),
+                "overrides": [{ "channel": "pager", "from": pad("2099-01-01"), "until": pad("2099-01-02") }] } })
+    };
+
+    let mut long_times = route(&|text| text.to_owned());
+    long_times["hours"][0]["from"] = json!(format!("{}9:00", "0".repeat(200)));
+    long_times["rotation"]["starts"] =
+        json!(format!("2020-01-06T09:00{}", "[u-ca=iso8601]".repeat(20)));
+    let response = app.post("/api/v1/routes", &token, long_times).await.assert_status(422);
+    response.assert_field_error("hours[0].from").assert_field_error("rotation.starts");
+
+    let path = create_route(&app, &token, route(&|text| format!("{text:>10000}"))).await;
+    assert!(app.get(&path, &token).await.json().to_string().len() < 2_000);
+}

@@ -1,8 +1,9 @@
 //! Weekly schedules that restrict when a route applies.
 
-use super::limits::MAX_ROUTE_HOURS;
+use super::limits::{MAX_ROUTE_HOURS, MAX_TIME_BYTES};
 use super::repeat::{Day, INVALID_TIME_ZONE_MESSAGE, find_time_zone};
 use crate::time::{TimeDelta, Timestamp};
+use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
 use jiff::SignedDuration;
 use jiff::civil::Date;
@@ -21,14 +22,15 @@ pub struct Hours {
     /// The days on which the period starts. An empty list means every day.
     #[serde(default)]
     pub on: Vec<Day>,
-    #[serde(default = "midnight")]
+    #[serde(default = "midnight", deserialize_with = "trimmed")]
     #[cfg_attr(feature = "openapi", schema(example = "09:00"))]
     pub from: String,
     /// The end time. If this is not later than `from`, the period ends on the following day.
-    #[serde(default = "midnight")]
+    #[serde(default = "midnight", deserialize_with = "trimmed")]
     #[cfg_attr(feature = "openapi", schema(example = "17:00"))]
     pub until: String,
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
+    #[serde(deserialize_with = "trimmed")]
     pub time_zone: String,
 }
 
@@ -49,7 +51,9 @@ pub(super) fn validate(schedule: &[Hours]) -> Vec<FieldProblem> {
         for (field, time) in [("from", &hours.from), ("until", &hours.until)] {
             let message = "must be a time of day from 00:00 to 24:00";
             let problem = || FieldProblem::new(format!("hours[{index}].{field}"), message);
-            problems.extend(parse_time_of_day(time).is_none().then(problem));
+            if time.len() > MAX_TIME_BYTES || parse_time_of_day(time).is_none() {
+                problems.push(problem());
+            }
         }
         let problem =
             || FieldProblem::new(format!("hours[{index}].time_zone"), INVALID_TIME_ZONE_MESSAGE);

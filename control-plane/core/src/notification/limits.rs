@@ -83,6 +83,8 @@ pub const MAX_ROUTE_CHANNELS: usize = 32;
 pub const MAX_ROUTE_HOURS: usize = 32;
 /// Maximum length of a shift in an on-call rotation, in days.
 pub const MAX_SHIFT_DAYS: i64 = 365;
+/// Maximum length of a time in a route, including any offset and time zone.
+pub const MAX_TIME_BYTES: usize = 100;
 /// Maximum number of overrides per rotation.
 pub const MAX_ROTATION_OVERRIDES: usize = 100;
 /// Maximum number of escalation steps per route.

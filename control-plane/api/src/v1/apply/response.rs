@@ -5,7 +5,7 @@ use super::{ResourceKind, UpsertOutcome};
 use crate::Problem;
 use crate::admission::RequestMemory;
 use crate::limits::{APPLY_BATCH_SIZE, MAX_APPLY_DIFF_BYTES, MAX_BULK_ERRORS};
-use crate::problem::truncate_name;
+use crate::problem::{ErrorBudget, truncate_name};
 use crate::resource::{Context, IssuedSecret, Resource};
 use crate::v1::monitors;
 use axum::response::{IntoResponse, Response};
@@ -33,6 +33,7 @@ pub(super) struct ResponseBuilder {
     error_status: Option<StatusCode>,
     /// All errors, with field paths that start at the request's root.
     errors: Vec<FieldProblem>,
+    error_budget: ErrorBudget,
     rejected_indices: BTreeSet<usize>,
     upserted: Vec<Upserted>,
     resources: Option<Vec<Box<RawValue>>>,
@@ -56,6 +57,7 @@ impl ResponseBuilder {
             is_forbidden: false,
             error_status: None,
             errors: Vec::new(),
+            error_budget: ErrorBudget::default(),
             rejected_indices: BTreeSet::new(),
             upserted: Vec::new(),
             resources: None,
@@ -77,7 +79,7 @@ impl ResponseBuilder {
     /// Returns `true` if the error limit has been reached, so there is no point in processing more
     /// resources.
     pub(super) fn is_at_error_limit(&self) -> bool {
-        self.errors.len() >= MAX_BULK_ERRORS
+        self.error_budget.is_exhausted()
     }
 
     pub(super) fn add_upserted(
@@ -177,8 +179,11 @@ impl ResponseBuilder {
     fn push_rejected(&mut self, item: AppliedChange, problem: Problem) -> Result<(), Problem> {
         self.is_forbidden |= problem.is_forbidden();
         self.error_status.get_or_insert(problem.status());
-        let mut errors = problem.into_field_errors()?;
-        errors.truncate(MAX_BULK_ERRORS - self.errors.len());
+        let errors = problem.into_field_errors()?;
+        if self.is_at_error_limit() {
+            return Ok(());
+        }
+        let errors = self.error_budget.admit(errors);
 
         let qualify = |FieldProblem { field, rule }: &FieldProblem| match item.index {
             Some(index) => {
@@ -189,9 +194,9 @@ impl ResponseBuilder {
                 format!("cannot delete {} {}: {rule}", item.kind, item.name),
             ),
         };
-        let qualified_errors = Vec::from_iter(errors.iter().map(qualify));
-        self.push_item(AppliedChange { errors, ..item })?;
-        self.errors.extend(qualified_errors);
+        self.errors.extend(errors.iter().map(qualify));
+        let json = self.serialise(&AppliedChange { errors, ..item })?;
+        self.items.push(json);
         Ok(())
     }
 

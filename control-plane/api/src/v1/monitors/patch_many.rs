@@ -2,7 +2,8 @@
 
 use crate::caller::TeamEditor;
 use crate::input::{JsonBody, Params};
-use crate::limits::{BULK_UPDATE_BATCH_SIZE, MAX_BULK_ERRORS, MAX_BULK_UPDATE_MONITORS};
+use crate::limits::{BULK_UPDATE_BATCH_SIZE, MAX_BULK_UPDATE_MONITORS};
+use crate::problem::ErrorBudget;
 use crate::resource::{self, Access, Context, Input, Loaded, PatchQuery, Saved};
 use crate::{Api, Problem};
 use axum::Json;
@@ -125,7 +126,7 @@ impl BulkUpdate {
         mode: Mode,
     ) -> Result<BulkUpdateResponse, Problem> {
         let mut response = BulkUpdateResponse::default();
-        let mut error_count = 0;
+        let mut error_budget = ErrorBudget::default();
         // Commit in batches to avoid blocking other writers for long.
         for batch in self.ids.chunks(BULK_UPDATE_BATCH_SIZE) {
             let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
@@ -151,10 +152,7 @@ impl BulkUpdate {
                         return Err(problem);
                     }
                     Err(problem) => {
-                        let mut errors = problem.into_field_errors()?;
-                        errors.truncate(MAX_BULK_ERRORS.saturating_sub(error_count).max(1));
-                        errors.shrink_to_fit();
-                        error_count += errors.len();
+                        let errors = error_budget.admit(problem.into_field_errors()?);
                         response.refused.push(RejectedMonitor { id: id.as_uuid(), name, errors });
                     }
                 }

@@ -6,13 +6,15 @@ mod schedule;
 
 pub use schedule::{OnCall, Schedule, Shift};
 
-use super::limits::{MAX_FOLLOW_UP_DELAY, MAX_ROTATION_OVERRIDES, MAX_SHIFT_DAYS};
+use super::limits::{MAX_FOLLOW_UP_DELAY, MAX_ROTATION_OVERRIDES, MAX_SHIFT_DAYS, MAX_TIME_BYTES};
 use super::repeat::{INVALID_TIME_ZONE_MESSAGE, find_time_zone};
 use super::route::validate_channel_names;
 use crate::time::{TimeDelta, Timestamp};
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::redaction::excerpt;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
@@ -35,8 +37,10 @@ pub struct Rotation {
     pub every: Span,
     /// When the first channel's first shift starts. Every handover is at this local time of day.
     #[cfg_attr(feature = "openapi", schema(example = "2027-01-04T09:00"))]
+    #[serde(deserialize_with = "trimmed")]
     pub starts: String,
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
+    #[serde(deserialize_with = "trimmed")]
     pub time_zone: String,
     /// Also notify the next channel in the list if an incident is unacknowledged for this long.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -60,8 +64,10 @@ pub struct Override {
     pub channel: String,
     /// A time without an offset is in the rotation's time zone.
     #[cfg_attr(feature = "openapi", schema(example = "2027-01-12T18:00"))]
+    #[serde(deserialize_with = "trimmed")]
     pub from: String,
     #[cfg_attr(feature = "openapi", schema(example = "2027-01-13T09:00"))]
+    #[serde(deserialize_with = "trimmed")]
     pub until: String,
 }
 
@@ -76,6 +82,11 @@ impl Rotation {
         let instant = text.trim().parse::<jiff::Timestamp>().ok();
         let instant = instant.or_else(|| zone.to_timestamp(parse_local(text, &zone)?).ok())?;
         Some(Timestamp::from_millis(instant.as_millisecond()))
+    }
+
+    /// Only new times are limited in length, so that stored rotations keep working.
+    fn is_valid_time(&self, text: &str) -> bool {
+        text.len() <= MAX_TIME_BYTES && self.parse_time(text).is_some()
     }
 
     /// Returns `true` if the override ended by `at`.
@@ -164,7 +175,7 @@ impl Rotation {
             problems.push(FieldProblem::new("rotation.time_zone", INVALID_TIME_ZONE_MESSAGE));
             return problems;
         }
-        if self.parse_time(&self.starts).is_none() {
+        if !self.is_valid_time(&self.starts) {
             problems.push(FieldProblem::new("rotation.starts", INVALID_TIME_MESSAGE));
         }
         problems.extend(self.validate_overrides());
@@ -189,7 +200,7 @@ impl Rotation {
                 report("channel", NAME_RULE);
             }
             for (field, text) in [("from", &entry.from), ("until", &entry.until)] {
-                if self.parse_time(text).is_none() {
+                if !self.is_valid_time(text) {
                     report(field, INVALID_TIME_MESSAGE);
                 }
             }
@@ -204,6 +215,8 @@ impl Rotation {
                 report("until", "must be later than `from`");
             } else if let Some(position) = periods[..index].iter().position(overlaps) {
                 let Override { channel, from, until } = &overrides[position];
+                let [channel, from, until] =
+                    [channel, from, until].map(|text| excerpt(text, MAX_TIME_BYTES));
                 report(
                     "from",
                     &format!("overlaps the override for {channel}, from {from} until {until}"),

@@ -17,6 +17,7 @@ use crate::limits::{
     MAX_PACING_DELAY, MAX_STREAMED_TEST_DELAY, MAX_TESTED_MONITORS_PER_MINUTE, TEST_QUEUE_TIMEOUT,
     TEST_RUN_GRACE_PERIOD,
 };
+use crate::problem::ErrorBudget;
 use crate::v1::secrets::resolve_ephemeral_secrets;
 use crate::{Api, Problem};
 use axum::Json;
@@ -76,12 +77,14 @@ pub(super) async fn test(
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let mut finished_monitors = Vec::new();
     let mut pending_monitors = Vec::new();
+    let mut error_budget = ErrorBudget::default();
     for monitor in selected_monitors {
         let (item, spec) =
             prepare_for_test(&mut tx, &api, caller, monitor, base_url.as_ref(), &inline_secrets)
                 .await?;
         let Some(spec) = spec else {
-            finished_monitors.push(item);
+            finished_monitors
+                .push(TestedMonitor { errors: error_budget.admit(item.errors), ..item });
             continue;
         };
 
