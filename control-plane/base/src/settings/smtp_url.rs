@@ -3,9 +3,10 @@
 //! | URL | Encryption |
 //! |---|---|
 //! | `smtps://host` | Implicit TLS (port 465) |
-//! | `smtp://host` | None (port 25) |
+//! | `smtp://host` | Opportunistic for another host, and none on loopback (port 25) |
 //! | `smtp://host?tls=required` | STARTTLS, without which no email is sent |
-//! | `smtp://host?tls=opportunistic` | STARTTLS if the server offers it |
+//! | `smtp://host?tls=opportunistic` | STARTTLS if the server offers it, with any certificate |
+//! | `smtp://host?tls=none` | None |
 //!
 //! Credentials are only sent over TLS or to a loopback address.
 
@@ -89,9 +90,10 @@ fn parse_tls_mode(url: &Url) -> Result<SmtpTlsMode, SmtpUrlError> {
     }
     match (url.scheme(), first_param.as_ref().map(|(key, value)| (&**key, &**value))) {
         ("smtps", None | Some(("tls", "required"))) => Ok(SmtpTlsMode::Implicit),
-        ("smtp", None | Some(("tls", "none"))) => Ok(SmtpTlsMode::Disabled),
+        ("smtp", None) if is_loopback(url) => Ok(SmtpTlsMode::Disabled),
+        ("smtp", Some(("tls", "none"))) => Ok(SmtpTlsMode::Disabled),
         ("smtp", Some(("tls", "required"))) => Ok(SmtpTlsMode::StartTls),
-        ("smtp", Some(("tls", "opportunistic"))) => Ok(SmtpTlsMode::Opportunistic),
+        ("smtp", None | Some(("tls", "opportunistic"))) => Ok(SmtpTlsMode::Opportunistic),
         _ => Err(SmtpUrlError::InvalidQuery),
     }
 }
@@ -126,7 +128,9 @@ mod tests {
     fn parses_port_tls_mode_and_credentials() {
         for (text, port, tls) in [
             ("smtp://127.0.0.1:2525", 2525, SmtpTlsMode::Disabled),
-            ("smtp://mail.example.com", 25, SmtpTlsMode::Disabled),
+            ("smtp://mail.example.com", 25, SmtpTlsMode::Opportunistic),
+            ("smtp://192.0.2.1", 25, SmtpTlsMode::Opportunistic),
+            ("smtp://mail.example.com?tls=none", 25, SmtpTlsMode::Disabled),
             ("smtp://mail.example.com:587?tls=required", 587, SmtpTlsMode::StartTls),
             ("smtp://mail.example.com?tls=opportunistic", 25, SmtpTlsMode::Opportunistic),
             ("smtps://mail.example.com", 465, SmtpTlsMode::Implicit),

@@ -312,6 +312,27 @@ async fn password_login_requires_trusted_certificate() {
     }
 }
 
+#[tokio::test]
+async fn opportunistic_tls_encrypts_with_any_certificate_and_works_without_one() {
+    let certified_key = rcgen::generate_simple_self_signed(vec!["relay.test".to_owned()]).unwrap();
+    let pem = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&pem, certified_key.cert.pem() + &certified_key.signing_key.serialize_pem())
+        .unwrap();
+    let path = pem.path().to_str().unwrap();
+    // With these settings, the server rejects email that isn't encrypted.
+    let starttls = [("SMTP_CERTIFICATE", path), ("SMTP_KEY", path), ("SMTP_TLS", "STARTTLS")];
+
+    for environment in [&starttls[..], &[]] {
+        let mut server = SmtpServer::start_with(environment).await;
+        let url = format!("smtp://127.0.0.1:{}?tls=opportunistic", server.port);
+        let fixture = Fixture::with_smtp(&url).await;
+        let channel = fixture.add_email_channel(&["ben@example.com"]).await;
+        let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+        fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+        assert_eq!(server.next_email().await.to, "ben@example.com");
+    }
+}
+
 async fn login_error(credentials: &str) -> String {
     let server = SmtpServer::start_with(&[("SMTP_PASSWORD", "right")]).await;
     let url = format!("smtp://{credentials}@127.0.0.1:{}", server.port);

@@ -5,6 +5,7 @@ use super::{EmailSender, ServerSource};
 use crate::limits::MAX_DELIVERY_ERROR_CHARS;
 use crate::notify::attempt::to_single_line;
 use crate::notify::connect::ConnectError;
+use hyperverge_control_base::settings::smtp_url::SmtpTlsMode;
 use lettre::transport::smtp::Error as SmtpError;
 use std::io::{self, ErrorKind};
 
@@ -100,6 +101,9 @@ fn reply_advice(step: &str, error: &SmtpError, sender: &EmailSender) -> Option<&
             "use STARTTLS or TLS, with a username and password"
         }
         "hello" if code.is_none() => CHECK_SECURITY,
+        "STARTTLS" if sender.server.tls == SmtpTlsMode::Opportunistic => {
+            "fix TLS on the server, or add ?tls=none to [mail] smtp_url"
+        }
         "STARTTLS" if error.is_client() => CHECK_SECURITY,
         "login" if error.is_client() => "use STARTTLS or TLS, or remove the username",
         "login" if error.is_permanent() && sender.oauth_tokens.is_some() => {

@@ -131,7 +131,7 @@ async fn start_transaction(
     let use_starttls = server.tls == SmtpTlsMode::StartTls
         || (server.tls == SmtpTlsMode::Opportunistic && connection.can_starttls());
     if use_starttls {
-        upgrade_to_tls(&mut connection, connector, server.host(), &client_id).await?;
+        upgrade_to_tls(&mut connection, connector, server, &client_id).await?;
     }
 
     if let Some(login) = login {
@@ -181,18 +181,22 @@ fn ehlo_identity(address: Option<SocketAddr>) -> ClientId {
     }
 }
 
-/// Runs STARTTLS and verifies the server's certificate.
+/// Runs STARTTLS and, if TLS is required, verifies the server's certificate.
+///
+/// Opportunistic TLS accepts any certificate (RFC 7435). Relays often have a self-signed one, and
+/// anyone who could impersonate the server could also hide its STARTTLS offer.
 ///
 /// lettre doesn't accept a custom verifier, so it only checks that the server holds the certificate's
 /// key, and the connector then verifies the certificate. Only `EHLO` is sent in between.
 async fn upgrade_to_tls(
     connection: &mut AsyncSmtpConnection,
     connector: &Connector,
-    host: &str,
+    server: &SmtpServer,
     client_id: &ClientId,
 ) -> Result<(), SessionError> {
+    let host = server.host();
     let handshake = async {
-        let parameters = TlsParametersBuilder::new(host.to_owned())
+        let parameters = TlsParametersBuilder::new(host.trim_matches(['[', ']']).to_owned())
             .certificate_store(CertificateStore::None)
             .dangerous_accept_invalid_certs(true)
             .dangerous_accept_invalid_hostnames(true)
@@ -201,6 +205,9 @@ async fn upgrade_to_tls(
         connection.certificate_chain()
     };
     let chain = run_step("STARTTLS", COMMAND_TIMEOUT, handshake).await?;
+    if server.tls == SmtpTlsMode::Opportunistic {
+        return Ok(());
+    }
     Ok(connector.verify_chain(host, chain)?)
 }
 
