@@ -6,7 +6,7 @@ use crate::task::{Backlog, TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::secret::{StaleSecret, condition};
-use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
+use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretReader, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::secrets::{PropagateError, SecretManagers, propagate_to_owners};
 use hyperverge_control_services::shared::Shared;
@@ -56,15 +56,16 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
         return Ok(());
     }
     let organisations = organisations::list_ids(&mut tx).await?;
+    let primary = organisations::primary_id(&mut tx).await?;
     tx.commit().await?;
 
     let managers = SecretManagers::new(&settings, shared.roots());
     for organisation in organisations {
         let secrets =
             named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
-        let values = managers
-            .fetch_all(organisation, secrets.iter().filter_map(parse_source).collect())
-            .await;
+        let reader = SecretReader { organisation, primary };
+        let values =
+            managers.fetch_all(reader, secrets.iter().filter_map(parse_source).collect()).await;
         for secret in &secrets {
             let Some(value) = parse_source(secret).and_then(|source| values.get(&source)) else {
                 continue;

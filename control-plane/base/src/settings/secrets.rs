@@ -4,8 +4,9 @@
 use super::Secret;
 use super::check::Validator;
 use crate::limits::MAX_SECRET_GRANTS;
-use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::secrets::source::{Grant, SecretManagerKind, SecretSource};
+use hyperverge_control_core::secrets::source::{
+    Grant, SecretManagerKind, SecretReader, SecretSource,
+};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
@@ -15,8 +16,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SecretsSettings {
-    /// Paths that organisations may read, as `[ORGANISATION=]manager:path`. An empty list allows
-    /// nothing.
+    /// Paths that organisations may read, in the format of [`Grant`]. An empty list allows nothing.
     pub allow: Vec<String>,
     /// How often named secrets are refreshed from their secret manager.
     pub refresh: Span,
@@ -62,13 +62,9 @@ impl Default for SecretsSettings {
 
 impl SecretsSettings {
     /// Returns the allowed paths that grant the organisation access to `source`.
-    pub fn granted_paths(
-        &self,
-        organisation: OrganisationId,
-        source: &SecretSource,
-    ) -> Vec<String> {
+    pub fn granted_paths(&self, reader: SecretReader, source: &SecretSource) -> Vec<String> {
         let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
-        grants.filter_map(|grant| grant.matching_prefix(organisation, source)).collect()
+        grants.filter_map(|grant| grant.matching_prefix(reader, source)).collect()
     }
 
     /// Returns the refresh interval.

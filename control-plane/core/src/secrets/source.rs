@@ -115,11 +115,30 @@ impl SecretSource {
     }
 }
 
+/// An organisation that wants to read from a secret manager.
+#[derive(Debug, Clone, Copy)]
+pub struct SecretReader {
+    pub organisation: OrganisationId,
+    /// The installation's first organisation, which belongs to the operator.
+    pub primary: Option<OrganisationId>,
+}
+
+/// The organisations that a [`Grant`] applies to.
+#[derive(Debug, Clone, Copy)]
+enum Grantee {
+    Primary,
+    Only(OrganisationId),
+    All,
+}
+
 /// An entry in `[secrets] allow`, written as `[ORGANISATION=]manager:path`. Grants access to the
 /// path and everything under it.
+///
+/// `ORGANISATION` is an ID, or `*` for all. Without it, only the first organisation has access,
+/// unless the path is different for each organisation.
 #[derive(Debug, Clone)]
 pub struct Grant {
-    organisation: Option<OrganisationId>,
+    grantee: Grantee,
     source: SecretSource,
 }
 
@@ -130,27 +149,34 @@ impl FromStr for Grant {
         let owner_and_source = text.split_once('=').filter(|(owner, _)| !owner.contains(':'));
         let (owner, source) =
             owner_and_source.map_or((None, text), |(owner, rest)| (Some(owner), rest));
-        let organisation = owner.map(|owner| owner.trim().parse()).transpose();
-        let organisation = organisation.map_err(|_| ParseSourceError::InvalidOrganisation)?;
+        let grantee = match owner.map(str::trim) {
+            Some("*") => Grantee::All,
+            Some(id) => {
+                Grantee::Only(id.parse().map_err(|_| ParseSourceError::InvalidOrganisation)?)
+            }
+            None if source.contains(ORGANISATION_PLACEHOLDER) => Grantee::All,
+            None => Grantee::Primary,
+        };
         let source: SecretSource = source.trim().trim_end_matches('*').parse()?;
         match source.key {
             Some(_) => Err(ParseSourceError::KeyInGrant),
-            None => Ok(Self { organisation, source }),
+            None => Ok(Self { grantee, source }),
         }
     }
 }
 
 impl Grant {
-    /// Returns the path granted to `organisation`, if `source` is at or under that path.
-    pub fn matching_prefix(
-        &self,
-        organisation: OrganisationId,
-        source: &SecretSource,
-    ) -> Option<String> {
+    /// Returns the path granted to `reader`, if `source` is at or under that path.
+    pub fn matching_prefix(&self, reader: SecretReader, source: &SecretSource) -> Option<String> {
+        let organisation = reader.organisation;
         let path = self.source.path.replace(ORGANISATION_PLACEHOLDER, &organisation.to_string());
         let rest = source.path.strip_prefix(&path)?;
         let is_under_path = rest.is_empty() || rest.starts_with('/') || path.ends_with(['/', ':']);
-        let matches_organisation = self.organisation.is_none_or(|owner| owner == organisation);
+        let matches_organisation = match self.grantee {
+            Grantee::Primary => reader.primary == Some(organisation),
+            Grantee::Only(owner) => owner == organisation,
+            Grantee::All => true,
+        };
         (is_under_path && matches_organisation && self.source.manager == source.manager)
             .then_some(path)
     }
@@ -163,7 +189,7 @@ pub enum ParseSourceError {
     Malformed,
     #[error("must have a path without `..`, `%`, `?` and `\\`")]
     UnsafePath,
-    #[error("must have an organisation ID before `=`")]
+    #[error("must have an organisation ID or `*` before `=`")]
     InvalidOrganisation,
     #[error("must be a path without #KEY")]
     KeyInGrant,
@@ -190,6 +216,7 @@ mod tests {
     fn grant_matches_only_descendant_paths() {
         let own_org = OrganisationId::from_u128(1);
         let other_org = OrganisationId::from_u128(2);
+        let reader = SecretReader { organisation: own_org, primary: Some(own_org) };
         for (grant, source, expected) in [
             ("vault:secret/data/shop".to_owned(), "Vault:/secret/data/shop/a#b".to_owned(), true),
             ("vault:secret/data/shop".into(), "vault:secret/data/shopping".into(), false),
@@ -201,12 +228,28 @@ mod tests {
             ("aws:{organisation}/".into(), format!("aws:{other_org}/a"), false),
         ] {
             let prefix =
-                grant.parse::<Grant>().unwrap().matching_prefix(own_org, &source.parse().unwrap());
+                grant.parse::<Grant>().unwrap().matching_prefix(reader, &source.parse().unwrap());
             assert_eq!(prefix.is_some(), expected, "{grant} {source}");
         }
         for invalid in ["file:/run/../etc", "vault:a/%2e%2e/b", "vault:a?b", "file:a", "gcp:a", "a"]
         {
             assert!(invalid.parse::<SecretSource>().is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn later_organisation_needs_an_explicit_grant() {
+        let organisation = OrganisationId::from_u128(2);
+        let reader = SecretReader { organisation, primary: Some(OrganisationId::from_u128(1)) };
+        let source = format!("aws:shop/{organisation}/a").parse().unwrap();
+        for (grant, expected) in [
+            ("aws:shop/", false),
+            ("*=aws:shop/", true),
+            ("aws:shop/{organisation}", true),
+            (&format!("{organisation}=aws:shop/"), true),
+        ] {
+            let prefix = grant.parse::<Grant>().unwrap().matching_prefix(reader, &source);
+            assert_eq!(prefix.is_some(), expected, "{grant}");
         }
     }
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 pub enum SecretReadError {
     #[error(
         "this path is not allowed for your organisation; ask your operator to add it to \
-         `[secrets] allow`"
+         `[secrets] allow`, with your organisation's ID"
     )]
     NotAllowed,
     #[error("the secret manager is not configured; ask your operator to set {0} in `[secrets]`")]

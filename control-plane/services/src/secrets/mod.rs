@@ -18,9 +18,8 @@ use crate::limits::SECRET_READ_TIMEOUT;
 use crate::notify::{Connector, fetch_with};
 use futures_util::{StreamExt, stream};
 use hyperverge_control_base::settings::{SecretsSettings, Settings};
-use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::secrets::named::normalise_value;
-use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
+use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretReader, SecretSource};
 use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_trust::Roots;
 use std::collections::BTreeMap;
@@ -54,7 +53,7 @@ impl SecretManagers {
     /// costs only one timeout.
     pub async fn fetch_all(
         &self,
-        organisation: OrganisationId,
+        reader: SecretReader,
         sources: Vec<SecretSource>,
     ) -> SourceValues {
         let timed_out_managers = std::sync::Mutex::new(Vec::new());
@@ -64,12 +63,9 @@ impl SecretManagers {
             let response = if has_timed_out(source.manager) {
                 None
             } else {
-                tokio::time::timeout(
-                    SECRET_READ_TIMEOUT,
-                    self.fetch_if_allowed(organisation, &source),
-                )
-                .await
-                .ok()
+                tokio::time::timeout(SECRET_READ_TIMEOUT, self.fetch_if_allowed(reader, &source))
+                    .await
+                    .ok()
             };
             if let (None, Ok(mut managers)) = (&response, timed_out_managers.lock()) {
                 managers.push(source.manager);
@@ -86,10 +82,10 @@ impl SecretManagers {
 
     async fn fetch_if_allowed(
         &self,
-        organisation: OrganisationId,
+        reader: SecretReader,
         source: &SecretSource,
     ) -> Result<String, SecretReadError> {
-        let allowed_paths = self.settings.granted_paths(organisation, source);
+        let allowed_paths = self.settings.granted_paths(reader, source);
         if allowed_paths.is_empty() {
             return Err(SecretReadError::NotAllowed);
         }

@@ -113,7 +113,7 @@ async fn apply(
     let mut response = ResponseBuilder::new(memory);
     let secret_sources =
         resources.iter().filter_map(|resource| resource.secret_source.clone()).collect();
-    let secret_values = super::secrets::fetch_external_values(&api, caller, secret_sources).await;
+    let secret_values = super::secrets::fetch_external_values(&api, caller, secret_sources).await?;
     let unchanged_monitors = &unchanged::find(&api, caller, &resources).await?;
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;

@@ -31,7 +31,7 @@ pub(in crate::v1) async fn resolve_ephemeral_secrets(
         caller,
         definitions.iter().filter_map(|secret| secret.source.clone()).collect(),
     )
-    .await;
+    .await?;
     let mut secrets = NamedSecrets::new();
     for (index, NewNamedSecret { name, hosts, value, source, .. }) in
         definitions.into_iter().enumerate()

@@ -17,10 +17,10 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
-use hyperverge_control_core::secrets::source::SecretSource;
+use hyperverge_control_core::secrets::source::{SecretReader, SecretSource};
 use hyperverge_control_services::secrets::{SecretManagers, SourceValues};
 use hyperverge_control_store::named_secrets::{self, StoredSecret, uses};
-use hyperverge_control_store::{StoreError, Tx, names};
+use hyperverge_control_store::{StoreError, Tx, names, organisations};
 use utoipa_axum::router::OpenApiRouter;
 
 /// Maximum number of monitors and channels that an error or warning lists.
@@ -144,13 +144,15 @@ pub(super) async fn fetch_external_values(
     api: &Api,
     caller: Caller,
     sources: Vec<String>,
-) -> SourceValues {
+) -> Result<SourceValues, Problem> {
     let sources: Vec<SecretSource> = sources.iter().filter_map(|text| text.parse().ok()).collect();
     if sources.is_empty() || caller.role < Role::Admin {
-        return SourceValues::new();
+        return Ok(SourceValues::new());
     }
+    let primary = organisations::primary_id(&mut api.shared.store.read().await?).await?;
+    let reader = SecretReader { organisation: caller.organisation, primary };
     let managers = SecretManagers::new(&api.shared.settings(), api.shared.roots());
-    managers.fetch_all(caller.organisation, sources).await
+    Ok(managers.fetch_all(reader, sources).await)
 }
 
 /// Returns an error if any monitor or channel uses the secret.

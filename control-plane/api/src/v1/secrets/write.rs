@@ -30,7 +30,7 @@ impl Writable for types::Secret {
         body: &JsonBody,
     ) -> Result<Option<Self::Prepared>, Problem> {
         let sources = Vec::from_iter(body.string_field("source"));
-        Ok(Some(fetch_external_values(&request.api, request.caller, sources).await))
+        Ok(Some(fetch_external_values(&request.api, request.caller, sources).await?))
     }
 
     async fn store(
