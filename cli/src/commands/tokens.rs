@@ -38,7 +38,7 @@ impl Resource for ApiToken {
             (Verb::List, "List API tokens"),
             (Verb::Show, "Show an API token's details"),
             (Verb::Create, "Create and print an API token. The token is only shown once"),
-            (Verb::Delete, "Revoke an API token immediately"),
+            (Verb::Delete, "Revoke an API token, and the tokens and invitations that it created"),
         ],
         verb_aliases: &[(Verb::Delete, "revoke")],
         flags: &[FLAGS],
@@ -76,7 +76,12 @@ impl Resource for ApiToken {
     }
 
     async fn print_created(_client: &Client, response: &Value) -> Result<()> {
-        print::line(&decode_response::<CreatedApiToken>(response)?.token);
+        let created = decode_response::<CreatedApiToken>(response)?;
+        print::line(&created.token);
+        // The expiry can be earlier than requested, if another token created this one.
+        if let Some(expires_at) = created.expires_at {
+            print::stderr_line(&format!("Expires: {expires_at}"));
+        }
         Ok(())
     }
 }

@@ -60,7 +60,8 @@ pub struct NewApiToken {
     pub name: String,
     #[cfg_attr(feature = "openapi", schema(example = "editor"))]
     pub role: Role,
-    /// When the token expires. If omitted, the token is valid until you revoke it.
+    /// When the token expires. If omitted, the token is valid until you revoke it. A token that
+    /// is created with another token expires no later than that token.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// The teams whose resources the token can change. Requires the `viewer` role.

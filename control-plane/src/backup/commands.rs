@@ -2,7 +2,7 @@
 
 use super::create::check_destination;
 use super::record::record_manual_backup;
-use super::{Passphrase, Purpose, UnsentMessage};
+use super::{Passphrase, Purpose, RevocationSource, UnsentMessage};
 use anyhow::Context;
 use clap::Args;
 use hyperverge_control_base::one_host::SingleHostSetup;
@@ -45,6 +45,13 @@ pub struct RestoreArgs {
     /// Replace the existing database and keys. The old files are kept next to the restored ones.
     #[arg(long)]
     replace: bool,
+    /// Carry revocations over from this PostgreSQL URL or SQLite file. By default, they come from the
+    /// SQLite database that is being replaced.
+    #[arg(long, value_name = "DATABASE")]
+    previous_database: Option<String>,
+    /// Restore users and credentials exactly as they were, even if they have since been revoked.
+    #[arg(long, conflicts_with = "previous_database")]
+    ignore_revocations: bool,
     #[command(flatten)]
     passphrase: PassphraseArgs,
 }
@@ -121,12 +128,25 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
         &settings.backup.passphrase,
         Purpose::Restore,
     )?;
-    let outcome = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
+    let source = match args.previous_database {
+        Some(url) if url.contains("://") => RevocationSource::Url(url),
+        Some(file) => RevocationSource::Url(format!("sqlite://{file}")),
+        None if args.ignore_revocations => RevocationSource::Ignored,
+        None => RevocationSource::Replaced,
+    };
+    let outcome = super::restore(&settings, &args.file, args.replace, &source, &passphrase).await?;
 
     let mut lines = vec![format!("Restored the backup from {}.", outcome.created_at)];
     let describe_archived_file =
         |file: &PathBuf| format!("Previous data moved to: {}", file.display());
     lines.extend(outcome.archived_paths.iter().map(describe_archived_file));
+    lines.extend(outcome.revocations.to_lines());
+    if outcome.revocations.is_incomplete && matches!(source, RevocationSource::Replaced) {
+        let advice = "If you still have a later database, restore again with --previous-database to \
+             carry its revocations over.";
+        lines.push(advice.into());
+    }
+
     let summary = &outcome.cleanup;
     if summary.unsent_count > 0 {
         lines.push(format!(

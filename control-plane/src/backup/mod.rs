@@ -20,6 +20,7 @@
 //! | `directory` | Names and prunes scheduled backups, and protects the database's disk |
 //! | `restore` | `restore`: validates and installs a backup |
 //! | `files` | Moves files and sets their owners and permissions |
+//! | `carry_over` | Applies the revocations of the database that a restore replaces |
 //! | `post_restore` | Prepares a restored database for use |
 //! | `other_sessions` | Detects other users of the database |
 //! | `postgres` | Builds `pg_dump` and `pg_restore` command lines |
@@ -27,6 +28,7 @@
 //! | `rotate` | `rotate-wrapping-key`: re-encrypts stored credentials |
 //! | `vacuum` | `vacuum`: erases deleted data from a SQLite file |
 
+mod carry_over;
 pub mod commands;
 mod create;
 mod directory;
@@ -49,6 +51,7 @@ pub(crate) mod schedule;
 pub(crate) mod upgrade;
 mod vacuum;
 
+pub use carry_over::{RevocationReport, RevocationSource};
 pub use create::{CreatedBackup, create, stream};
 pub use migrate::{MigrateArgs, migrate_to};
 pub use other_sessions::InUseError;
@@ -114,6 +117,8 @@ pub enum BackupError {
     InUse(#[from] InUseError),
     #[error("{0}")]
     Rejected(String),
+    #[error("failed to carry over revocations from --previous-database")]
+    PreviousDatabase(#[source] StoreError),
     #[error("failed to prepare the restored database")]
     Store(#[from] StoreError),
 }

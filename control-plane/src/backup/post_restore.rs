@@ -13,7 +13,7 @@
 //! | Assignment sets | Re-signed immediately |
 //! | Gateways | Marked as stopped, so that agents get the full grace period to reconnect |
 //!
-//! The cleanup is idempotent.
+//! The cleanup is idempotent. Longer-lived credentials are handled by `carry_over`.
 
 use crate::limits::MAX_UNSENT_LISTED;
 use hyperverge_control_base::keys::{KeyKind, KeyState};

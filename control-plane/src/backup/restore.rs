@@ -4,6 +4,7 @@
 //! replaced, followed by the database in a single rename. A control plane that starts between those
 //! two steps rejects the keys. If the process is killed, run `restore` again.
 
+use super::carry_over::{RevocationReport, RevocationSource, carry_over_revocations};
 use super::files::{self, sqlite_file, with_suffix};
 use super::manifest::{self, BackupContents, BackupManifest};
 use super::other_sessions::{SqliteLockProbe, ensure_not_in_use};
@@ -29,6 +30,7 @@ pub struct RestoreOutcome {
     /// When the backup was created, formatted for display.
     pub created_at: String,
     pub cleanup: CleanupSummary,
+    pub revocations: RevocationReport,
     /// Paths at which the replaced files were preserved.
     pub archived_paths: Vec<PathBuf>,
     /// Whether a key that agents trust is known to have been rotated since the backup.
@@ -41,6 +43,7 @@ pub async fn restore(
     settings: &Settings,
     file: &Path,
     replace: bool,
+    revocation_source: &RevocationSource,
     passphrase: &Passphrase,
 ) -> Result<RestoreOutcome, BackupError> {
     let invalid_file =
@@ -55,14 +58,22 @@ pub async fn restore(
         utc(clock::wall().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let key_files = key_files_to_write(settings, &keys)?;
     let predates_rotation = predates_rotation(settings, &keys);
-    let restorer = Restorer { settings, file, key_files, replace, archive_name };
+    let restorer = Restorer {
+        settings,
+        file,
+        keys: &keys,
+        key_files,
+        revocation_source,
+        replace,
+        archive_name,
+    };
 
-    let (cleanup, archived_paths) =
+    let (Preparation { cleanup, revocations }, archived_paths) =
         match (manifest.contents, sqlite_file(settings.database.url.expose())) {
             (BackupContents::Database, Some(database)) => {
                 restorer.restore_sqlite(&manifest, &database).await?
             }
-            (BackupContents::Keys, None) => restorer.restore_postgres(&keys).await?,
+            (BackupContents::Keys, None) => restorer.restore_postgres().await?,
             (BackupContents::Database, None) => {
                 return Err(invalid_file(
                     "is a SQLite backup, but database.url points to PostgreSQL",
@@ -74,7 +85,7 @@ pub async fn restore(
                 ));
             }
         };
-    Ok(RestoreOutcome { created_at, cleanup, archived_paths, predates_rotation })
+    Ok(RestoreOutcome { created_at, cleanup, revocations, archived_paths, predates_rotation })
 }
 
 /// Returns `true` if the host has a key for agents that the backup lacks. A host that shares no key
@@ -118,11 +129,19 @@ fn key_files_to_write(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, 
     Ok(files)
 }
 
+/// The changes that made a restored database safe to use.
+struct Preparation {
+    cleanup: CleanupSummary,
+    revocations: RevocationReport,
+}
+
 /// The source, destination and options of a restore.
 struct Restorer<'a> {
     settings: &'a Settings,
     file: &'a Path,
+    keys: &'a Keys,
     key_files: Vec<KeyFile>,
+    revocation_source: &'a RevocationSource,
     replace: bool,
     /// The suffix or directory name under which replaced files are preserved.
     archive_name: String,
@@ -133,14 +152,14 @@ impl Restorer<'_> {
         &self,
         manifest: &BackupManifest,
         database: &Path,
-    ) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
+    ) -> Result<(Preparation, Vec<PathBuf>), BackupError> {
         ensure_not_in_use(self.settings).await?;
         let mut archived_paths = self.check_conflicts(database.exists().then_some(database))?;
         files::create_parent_dirs(database)?;
         let _dir_lock = files::lock_parent(database)?;
 
         let staging_path = with_suffix(database, ".restoring");
-        let cleanup = self.stage_database(manifest, &staging_path).await?;
+        let preparation = self.stage_database(manifest, &staging_path).await?;
         if database.exists() {
             checkpoint(database).await;
             SqliteLockProbe::open(database)?.ensure_not_in_use()?;
@@ -153,7 +172,7 @@ impl Restorer<'_> {
             archived_paths.push(archive_path.clone());
         }
         files::install_database(&staging_path, database, &archive_path)?;
-        Ok((cleanup, archived_paths))
+        Ok((preparation, archived_paths))
     }
 
     /// Copies the backup to `staging_path`, verifies the copy and prepares it for use.
@@ -161,7 +180,7 @@ impl Restorer<'_> {
         &self,
         manifest: &BackupManifest,
         staging_path: &Path,
-    ) -> Result<CleanupSummary, BackupError> {
+    ) -> Result<Preparation, BackupError> {
         // Remove any files left by an interrupted restore.
         remove_database(staging_path);
         let size = fs::metadata(self.file).map_err(io_error(self.file))?.len();
@@ -177,7 +196,7 @@ impl Restorer<'_> {
         &self,
         manifest: &BackupManifest,
         staging_path: &Path,
-    ) -> Result<CleanupSummary, BackupError> {
+    ) -> Result<Preparation, BackupError> {
         let invalid_file =
             |reason: String| BackupError::InvalidFile { path: self.file.to_owned(), reason };
         fs::copy(self.file, staging_path).map_err(io_error(staging_path))?;
@@ -199,21 +218,28 @@ impl Restorer<'_> {
             }
             result => result?,
         };
-        let cleanup = clean_up_after_restore(&store).await;
-        store.close().await;
-        let cleanup = cleanup?;
+        let preparation = self.prepare_and_close(store).await?;
 
         files::inherit_owner(staging_path)?;
         File::open(staging_path)
             .and_then(|file| file.sync_all())
             .map_err(io_error(staging_path))?;
-        Ok(cleanup)
+        Ok(preparation)
     }
 
-    async fn restore_postgres(
-        &self,
-        keys: &Keys,
-    ) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
+    async fn prepare_and_close(&self, store: Store) -> Result<Preparation, BackupError> {
+        let prepare = async {
+            let revocations =
+                carry_over_revocations(&store, self.revocation_source, self.settings, self.keys)
+                    .await?;
+            Ok(Preparation { cleanup: clean_up_after_restore(&store).await?, revocations })
+        };
+        let preparation = prepare.await;
+        store.close().await;
+        preparation
+    }
+
+    async fn restore_postgres(&self) -> Result<(Preparation, Vec<PathBuf>), BackupError> {
         let url = self.settings.database.url.expose();
         let stored_keys = fingerprints::load_from_postgres(url).await?;
         if stored_keys.is_empty() {
@@ -223,7 +249,7 @@ impl Restorer<'_> {
                  again:\n  {command}"
             )));
         }
-        if let Some(name) = fingerprints::find_missing(keys, &stored_keys) {
+        if let Some(name) = fingerprints::find_missing(self.keys, &stored_keys) {
             return Err(BackupError::Rejected(format!(
                 "the backup's {name} key does not match the database; restore the dump that was \
                  made with this backup"
@@ -233,11 +259,9 @@ impl Restorer<'_> {
         ensure_not_in_use(self.settings).await?;
         let archived_paths = self.check_conflicts(None)?;
         let store = Store::open(url).await?;
-        let cleanup = clean_up_after_restore(&store).await;
-        store.close().await;
-        let cleanup = cleanup?;
+        let preparation = self.prepare_and_close(store).await?;
         files::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
-        Ok((cleanup, archived_paths))
+        Ok((preparation, archived_paths))
     }
 
     /// Fails if the restore would overwrite existing data and `replace` isn't set. Returns the

@@ -11,15 +11,15 @@
 //! Every request checks its API token against the token's owner (see `api_tokens::find_by_hash`). Lock
 //! the organisation before changing a user's role or status, and before issuing any credential.
 
-use super::audit::{self, Author, Diff, Field};
+use super::audit::{self, AuditEvent, Author, Diff, Field};
 use super::links::{self, INVITATION, Link, PASSWORD_RESET};
 use super::teams::{self, UserTeams};
 use super::tokens::{self, EnrollmentToken};
 use super::users::{self, User};
-use super::{StoreError, Tx, api_tokens, login_sessions};
+use super::{StoreError, Tx, api_tokens, login_sessions, organisations};
 use crate::params;
-use hyperverge_control_core::ids::{ApiTokenId, SessionId};
-use hyperverge_control_core::people::Role;
+use hyperverge_control_core::ids::{ApiTokenId, OrganisationId, SessionId};
+use hyperverge_control_core::people::{Role, delegation};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -130,6 +130,31 @@ pub async fn revoke(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
 pub async fn remove(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
     revoke(tx, user).await?;
     users::remove(tx, user.organisation, user.id).await
+}
+
+/// Revokes an API token, and every credential that was created with it or with its descendants.
+/// Audits the descendants. Returns `false` if the token was already revoked.
+pub async fn revoke_api_token(
+    tx: &mut Tx,
+    author: &Author,
+    organisation: OrganisationId,
+    id: ApiTokenId,
+) -> Result<bool, StoreError> {
+    organisations::lock(tx, organisation).await?;
+    let now = tx.now().await?;
+    let delegations = api_tokens::list_delegations(tx, organisation).await?;
+    for child in delegation::descendants(id, &delegations) {
+        let Some(name) = api_tokens::revoke(tx, organisation, child, now).await? else { continue };
+        let event = AuditEvent {
+            action: "revoked",
+            kind: "api-token",
+            id: child.to_string(),
+            name: &name,
+            changes: Diff::added(&Field::Reason("it was created with a revoked token")),
+        };
+        audit::record_as(tx, author, event).await?;
+    }
+    Ok(api_tokens::revoke(tx, organisation, id, now).await?.is_some())
 }
 
 /// Revokes the credentials issued by `user` that `role` isn't allowed to issue. `None` revokes all

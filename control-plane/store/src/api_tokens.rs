@@ -5,6 +5,7 @@ use super::{Row, StoreError, Tx, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ActorId, ApiTokenId, OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
+use hyperverge_control_core::people::delegation::Delegation;
 use hyperverge_control_core::people::teams::{Grant, token_teams};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use std::collections::BTreeSet;
@@ -157,7 +158,8 @@ pub async fn list_ids_for_user(
 
 /// Transfers an API token to another user and sets its role and teams.
 ///
-/// Any links and enrolment tokens created with this API token still belong to the previous owner.
+/// Any links and enrolment tokens created with this API token still belong to the previous owner,
+/// and still end with the token.
 pub async fn transfer(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -166,8 +168,9 @@ pub async fn transfer(
     grant: Grant<'_>,
 ) -> Result<(), StoreError> {
     const REASSIGN_ISSUED_CREDENTIALS: [&str; 2] = [
-        "UPDATE links SET created_by = $3 WHERE organisation_id = $1 AND created_by = $2",
-        "UPDATE enrollment_tokens SET created_by = $3
+        "UPDATE links SET created_by = $3, created_with = $2
+            WHERE organisation_id = $1 AND created_by = $2",
+        "UPDATE enrollment_tokens SET created_by = $3, created_with = $2
             WHERE organisation_id = $1 AND created_by = $2 AND used < uses",
     ];
     const SQL: &str = "UPDATE api_tokens SET person_id = $3, role = $4, teams = $5
@@ -182,8 +185,34 @@ pub async fn transfer(
         .map(drop)
 }
 
-/// Revokes a token and returns its name, or `None` if it is missing or already revoked.
-pub async fn revoke(
+/// Lets a token outlive the revocation of the token that created it.
+pub async fn detach(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    id: ApiTokenId,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "UPDATE api_tokens SET is_detached = TRUE WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, id]).await.map(drop)
+}
+
+/// Returns the tokens that depend on another token, including revoked ones.
+pub(super) async fn list_delegations(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+) -> Result<Vec<Delegation>, StoreError> {
+    const SQL: &str = "SELECT p.id AS parent, c.id AS child FROM api_tokens c
+        JOIN api_tokens p ON p.organisation_id = c.organisation_id AND p.id = c.created_by
+        WHERE c.organisation_id = $1 AND NOT c.is_detached";
+    tx.fetch_as(SQL, params![organisation], |row| {
+        Ok(from_row!(row => Delegation { get: parent, child; }))
+    })
+    .await
+}
+
+/// Revokes a token and the invitations and enrolment tokens that it created. Returns its name, or
+/// `None` if it is missing or already revoked.
+pub(super) async fn revoke(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: ApiTokenId,
@@ -191,6 +220,14 @@ pub async fn revoke(
 ) -> Result<Option<String>, StoreError> {
     const SQL: &str = "UPDATE api_tokens SET revoked_at = $3
         WHERE organisation_id = $1 AND id = $2 AND revoked_at IS NULL RETURNING name";
+    const DELETE_LINKS: &str =
+        "DELETE FROM links WHERE organisation_id = $1 AND $2 IN (created_by, created_with)";
+    const EXPIRE_ENROLLMENT_TOKENS: &str = "UPDATE enrollment_tokens SET expires_at = $3
+        WHERE organisation_id = $1 AND $2 IN (created_by, created_with)
+            AND used < uses AND expires_at > $3";
+
+    tx.execute(DELETE_LINKS, params![organisation, id]).await?;
+    tx.execute(EXPIRE_ENROLLMENT_TOKENS, params![organisation, id, now]).await?;
     tx.fetch_optional_as(SQL, params![organisation, id, now], |row| row.get("name")).await
 }
 

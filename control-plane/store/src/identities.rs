@@ -149,7 +149,7 @@ pub async fn mark_role_set_by_admin(
     tx.execute(SQL, params![organisation, user]).await.map(drop)
 }
 
-fn identity_from_row(row: &Row) -> Result<Identity, StoreError> {
+pub(super) fn identity_from_row(row: &Row) -> Result<Identity, StoreError> {
     Ok(from_row!(row => Identity {
         get: organisation_id, user_id, issuer, subject, confirmed_at, client_id, sealed_refresh, check_at;
         parse: role_source;

@@ -85,6 +85,7 @@ pub mod report_mails;
 pub mod restored;
 pub mod results;
 pub mod retention;
+pub mod revocations;
 pub mod routes;
 pub mod samples;
 pub mod sealing;

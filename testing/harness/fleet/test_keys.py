@@ -181,7 +181,7 @@ class Keys(FleetCase):
 
         agent.shut_down()
         self.control_plane.stop(kill=False)
-        self.control_plane.run("restore", "--replace", *backup_arguments)
+        self.control_plane.run("restore", "--replace", "--ignore-revocations", *backup_arguments)
         self.control_plane.start_and_wait()
         self.api.log_in()
         rejected_enrolment = agent.call("enroll", self.installation.create_enrolment_token("here"))

@@ -33,3 +33,20 @@ class Restores(FleetCase):
             )
         self.api.log_in()
         self.wait_for_new_result(monitor, 30, "a result after the restore")
+
+    def test_revoked_agent_stays_revoked_and_rotated_key_keeps_working(self) -> None:
+        self.start_control_plane()
+        rotated = self.installation.connect_agent("east")
+        revoked = self.installation.connect_agent("east")
+        passphrase_file = self.directory / "passphrase"
+        passphrase_file.write_text("for this test only")
+        arguments = (self.directory / "backup", "--passphrase-file", passphrase_file)
+        self.control_plane.run("backup", *arguments)
+        self.assertEqual(rotated.call("rotate-key").returncode, 0)
+        self.api.call("POST", f"agents/{revoked.id}/revoke")
+
+        with self.installation.control_plane_stopped(kill=False):
+            self.control_plane.run("restore", "--replace", *arguments)
+        self.api.log_in()
+        self.assertEqual(self.api.call("GET", f"agents/{revoked.id}")["state"], "revoked")
+        self.wait_for_new_result(self.create_monitor("shop"), 30, "a result with the rotated key")

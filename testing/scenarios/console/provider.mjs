@@ -15,6 +15,7 @@ const GROUPS = { ann: ["developers"], eve: ["visitors"] };
 const provider = new Provider(ISSUER, {
   clients: [{
     client_id: "hyperverge", client_secret: "a client's secret of many letters",
+    grant_types: ["authorization_code", "refresh_token"],
     redirect_uris: [`${BASE}/api/v1/auth/oidc/callback`],
   }],
   claims: { openid: ["sub"], email: ["email", "email_verified"], profile: ["groups"] },
@@ -27,23 +28,28 @@ const provider = new Provider(ISSUER, {
 const server = provider.listen(Number(new URL(ISSUER).port), "127.0.0.1");
 const browser = await launch(chromium);
 
-async function signInAtProvider(page, name) {
+async function signInAtProvider(page, name, isFirstSignIn) {
   await page.locator("input[name=login]").fill(name, WITHIN);
   await page.locator("input[name=password]").fill("anything");
   await page.getByRole("button", { name: "Sign-in" }).click();
   await page.getByRole("button", { name: "Continue" }).click(WITHIN);
+  if (isFirstSignIn) {
+    // This provider only issues a refresh token after an explicit consent prompt.
+    await page.getByText("offline access").waitFor(WITHIN);
+    await page.getByRole("button", { name: "Continue" }).click(WITHIN);
+  }
 }
 
-async function arrive(name, path = "/") {
+async function arrive(name, path = "/", isFirstSignIn = false) {
   const page = await (await browser.newContext()).newPage();
   await page.goto(`${BASE}${path}`);
   await page.getByRole("link", { name: "Single sign-on" }).click(WITHIN);
-  await signInAtProvider(page, name);
+  await signInAtProvider(page, name, isFirstSignIn);
   return page;
 }
 
 // Signing in returns to the requested page.
-const ann = await arrive("ann", "/ui/settings");
+const ann = await arrive("ann", "/ui/settings", true);
 await ann.getByText("ann@example.com (editor). Organisation: default").waitFor(WITHIN);
 const eve = await arrive("eve");
 await eve.getByText("none of your SSO groups has access to HyperVerge").waitFor(WITHIN);
@@ -56,7 +62,7 @@ await owner.getByLabel("Password").fill(PASSWORD);
 await owner.getByRole("button", { name: "Sign in" }).click();
 await owner.getByLabel("Confirm your password").fill(PASSWORD, WITHIN);
 await owner.getByRole("button", { name: "Link my account" }).click();
-await signInAtProvider(owner, "boss");
+await signInAtProvider(owner, "boss", true);
 await owner.getByText("Your account is linked").waitFor(WITHIN);
 const boss = await arrive("boss");
 await boss.getByRole("link", { name: "Settings" }).click(WITHIN);

@@ -2,6 +2,7 @@
 
 mod account_changes;
 mod accounts;
+mod delegation;
 mod linking;
 mod providers;
 

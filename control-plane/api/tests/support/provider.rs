@@ -13,7 +13,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{OidcSettings, Secret, Settings};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::auth::oidc::daily;
-use hyperverge_test_fixtures::app::{PASSWORD, TestApp};
+use hyperverge_test_fixtures::app::{PASSWORD, TestApp, TestResponse};
 use hyperverge_test_servers::back_ends::execute;
 use serde_json::{Value, json};
 use std::collections::HashMap;
@@ -37,6 +37,9 @@ pub(crate) struct MockProviderState {
     /// If set, refresh requests fail with this status and body.
     pub(crate) refresh_error: Option<(u16, Value)>,
     pub(crate) refresh_count: usize,
+    pub(crate) scopes_supported: Vec<&'static str>,
+    /// If set, the next code exchange fails with this OAuth error.
+    pub(crate) code_error: Option<&'static str>,
 }
 
 /// A test app with SSO configured to map the `ops` group to admins and the `dev` group to editors.
@@ -57,6 +60,9 @@ async fn token_endpoint(
     Form(form): Form<HashMap<String, String>>,
 ) -> (StatusCode, Json<Value>) {
     let mut provider = provider.lock().unwrap();
+    if let Some(error) = provider.code_error.take() {
+        return (StatusCode::BAD_REQUEST, Json(json!({ "error": error })));
+    }
     if let Some(refresh_token) = form.get("refresh_token") {
         provider.refresh_count += 1;
         let stale_token_error = (provider.refresh_token.as_ref() != Some(refresh_token))
@@ -89,7 +95,7 @@ async fn user_info_endpoint(
     if info.is_null() { Err(StatusCode::BAD_GATEWAY) } else { Ok(Json(info)) }
 }
 
-fn query_param(url: &str, name: &str) -> Option<String> {
+pub(crate) fn query_param(url: &str, name: &str) -> Option<String> {
     let pairs = url::form_urlencoded::parse(url.split_once('?')?.1.as_bytes());
     pairs.into_owned().find(|(key, _)| key == name).map(|(_, value)| value)
 }
@@ -112,8 +118,13 @@ impl SsoFixture {
             issuer: issuer.clone(),
             ..MockProviderState::default()
         }));
+        let discovery = async move |State(provider): State<Arc<Mutex<MockProviderState>>>| {
+            let mut metadata = metadata;
+            metadata["scopes_supported"] = json!(provider.lock().unwrap().scopes_supported);
+            Json(metadata)
+        };
         let routes = Router::new()
-            .route("/.well-known/openid-configuration", get(Json(metadata)))
+            .route("/.well-known/openid-configuration", get(discovery))
             .route("/keys", get(Json(json!({ "keys": [] }))))
             .route("/token", post(token_endpoint))
             .route("/info", get(user_info_endpoint));
@@ -163,6 +174,20 @@ impl SsoFixture {
         self.complete_sign_in(redirect.headers[LOCATION].to_str().unwrap(), &redirect.headers).await
     }
 
+    /// Returns from the authorisation `url` with `result`, which is a code or an error.
+    pub(crate) async fn call_back(
+        &self,
+        url: &str,
+        headers: &HeaderMap,
+        result: &str,
+    ) -> TestResponse {
+        self.provider().nonce = query_param(url, "nonce").unwrap();
+        let state = query_param(url, "state").unwrap();
+        let request = Request::get(format!("/api/v1/auth/oidc/callback?{result}&state={state}"));
+        let request = request.header(COOKIE, extract_cookie(headers)).body(Body::empty());
+        self.app.send(request.unwrap()).await.assert_status(303)
+    }
+
     /// Simulates a browser visiting the authorisation `url` and returning to the callback with the
     /// cookie from `headers`.
     pub(crate) async fn complete_sign_in(
@@ -170,14 +195,7 @@ impl SsoFixture {
         url: &str,
         headers: &HeaderMap,
     ) -> Result<String, String> {
-        self.provider().nonce = query_param(url, "nonce").unwrap();
-        let path = format!(
-            "/api/v1/auth/oidc/callback?code=c&state={}",
-            query_param(url, "state").unwrap()
-        );
-        let request =
-            Request::get(path).header(COOKIE, extract_cookie(headers)).body(Body::empty());
-        let callback = self.app.send(request.unwrap()).await.assert_status(303);
+        let callback = self.call_back(url, headers, "code=c").await;
         if let Some(reason) = query_param(callback.headers[LOCATION].to_str().unwrap(), "refused") {
             return Err(reason);
         }

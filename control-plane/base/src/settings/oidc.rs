@@ -34,6 +34,8 @@ pub struct OidcSettings {
     /// The provider name shown on the sign-in button.
     pub name: String,
     pub scopes: Vec<String>,
+    /// Whether to request a refresh token, so that users can be verified daily.
+    pub offline_access: bool,
     /// The claim that lists a user's groups.
     pub groups_claim: String,
     /// Mappings of the form `group=role`. A user in several groups gets the highest role.
@@ -60,6 +62,7 @@ impl Default for OidcSettings {
             client_secret: Secret::default(),
             name: "Single sign-on".into(),
             scopes: ["email", "profile"].map(str::to_owned).to_vec(),
+            offline_access: true,
             groups_claim: "groups".into(),
             groups: Vec::new(),
             teams: Vec::new(),
@@ -92,8 +95,12 @@ impl OidcSettings {
                 .iter()
                 .map(|entry| normalise_domain(entry))
                 .collect(),
-            needs_hosted_domain: self.issuer == GOOGLE_ISSUER,
+            needs_hosted_domain: self.is_google(),
         }
+    }
+
+    pub fn is_google(&self) -> bool {
+        self.issuer == GOOGLE_ISSUER
     }
 
     pub(super) fn validate(&self, validator: &mut Validator<'_>) {

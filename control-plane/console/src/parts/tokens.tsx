@@ -33,7 +33,7 @@ export function ApiTokens(): JSX.Element {
               <small>{token.used_at ? <>last used <Time at={token.used_at} now={now()} /></> : "never used"}</small>
               {token.expires_at ? <Expiry at={token.expires_at} /> : <small>never expires</small>}
               {mayTakeOverToken(me, token.person) && <TakeOverTokenButton id={token.id} name={token.name} reload={reload} />}
-              <Action class="button small" sure={`Revoke ${token.name}? Clients that use this token will lose access immediately.`}
+              <Action class="button small" sure={`Revoke ${token.name}? Clients that use this token will lose access immediately. Tokens and invitations that it created are revoked too.`}
                 act={async () => { await api.DELETE("/api-tokens/{id}", byId(token.id)); reload(); }}>Revoke</Action>
             </li>
           ))}

@@ -5,6 +5,9 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{ActorId, OrganisationId};
 use hyperverge_control_core::people::Caller;
 
+/// The name under which a restore records the revocations that it carries over.
+pub(crate) const RESTORE_ACTOR: &str = "backup restore";
+
 /// The actor behind an audit log entry: a user, an API client, the SSO provider or a command run on
 /// the host.
 #[derive(Debug, Clone)]
@@ -41,6 +44,10 @@ impl Author {
 
     pub fn host_command(organisation: OrganisationId) -> Self {
         Self::system(organisation, "command on the host")
+    }
+
+    pub fn restore(organisation: OrganisationId) -> Self {
+        Self::system(organisation, RESTORE_ACTOR)
     }
 
     fn system(organisation: OrganisationId, name: &str) -> Self {

@@ -5,6 +5,7 @@ mod batch;
 mod people;
 
 pub use author::Author;
+pub(crate) use author::RESTORE_ACTOR;
 pub use batch::record_all;
 pub use people::{record_rejected_sign_in, record_role_change, record_sign_in, record_user_action};
 

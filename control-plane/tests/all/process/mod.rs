@@ -15,6 +15,7 @@ mod notifier;
 mod page_hosts;
 mod rate_limit;
 mod reload;
+mod restored_credentials;
 mod serving;
 mod sign_in;
 mod tls;

@@ -22,6 +22,7 @@ const PREFIX_CHARS: usize = 11;
 const MAX_NAME_CHARS: usize = 100;
 
 /// Creates an API token. Its permissions are limited by both its own role and yours.
+/// If you create it with another API token, it expires and is revoked with that token.
 #[utoipa::path(post, path = "/api-tokens", tag = "people", operation_id = "create_api_token",
     request_body = types::NewApiToken, responses((status = 201, body = types::CreatedApiToken)))]
 pub(super) async fn create(
@@ -69,7 +70,7 @@ pub(super) async fn create(
         person_teams: Vec::new(),
         teams: teams.clone(),
         created_at: now,
-        expires_at: expires_at.map(Timestamp::from),
+        expires_at: grantor.limit_expiry(expires_at.map(Timestamp::from)),
         used_at: None,
     };
     api_tokens::insert(&mut tx, caller.organisation, &token, hash).await?;
@@ -80,7 +81,7 @@ pub(super) async fn create(
         role: role.into(),
         teams,
         token: secret,
-        expires_at,
+        expires_at: token.expires_at.map(Into::into),
     };
     let event = AuditEvent {
         action: "created",

@@ -14,7 +14,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{ActorId, ApiTokenId, OrganisationId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::api_tokens::{self, ApiToken};
-use hyperverge_control_store::{Tx, users};
+use hyperverge_control_store::{Tx, access, users};
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -30,7 +30,8 @@ pub(super) const KIND: Kind = Kind {
 pub(super) fn router() -> OpenApiRouter<Api> {
     Endpoints::<types::ApiToken>::new()
         .get("get_api_token", "Returns an API token, without its secret.")
-        .delete("revoke_api_token", "Revokes an API token with immediate effect.")
+        .delete("revoke_api_token", "Revokes an API token with immediate effect, along with the API tokens, invitations and \
+             enrolment tokens that were created with it.")
         .into_router()
         .routes(routes!(list, create::create))
         .routes(routes!(take_over::take_over))
@@ -50,7 +51,8 @@ impl Resource for types::ApiToken {
     }
 
     async fn delete(ctx: &mut Context<'_>, row: Self::Row) -> Result<bool, Problem> {
-        Ok(api_tokens::revoke(ctx.tx, ctx.organisation, row.id, ctx.now).await?.is_some())
+        Ok(access::revoke_api_token(ctx.tx, &(&ctx.caller).into(), ctx.organisation, row.id)
+            .await?)
     }
 }
 

@@ -14,6 +14,7 @@ use hyperverge_control_store::{api_tokens, teams, users};
 
 /// Makes you the owner of an API token, so that it keeps working after its previous owner leaves.
 /// Its secret and effective role are unchanged, and anyone who has a copy can still use it.
+/// If you are signed in as a user, it also survives the revocation of the token that created it.
 #[utoipa::path(post, path = "/api-tokens/{id}/take-over", tag = "people", operation_id = "take_over_api_token",
     params(("id" = Uuid, Path, description = "The API token ID")), responses((status = 204)))]
 pub(super) async fn take_over(
@@ -37,6 +38,10 @@ pub(super) async fn take_over(
         previous_owner.as_ref().map(|owner| Grant { role: owner.role, teams: &owner_teams });
     let grant = Grant { role, teams: &token_teams(token.grant(), owner.unwrap_or(token.grant())) };
     api_tokens::transfer(&mut tx, organisation, &token, grantor.user_id, grant).await?;
+    // Otherwise, a leaked token could make its descendants independent.
+    if caller.token_family.is_some() {
+        api_tokens::detach(&mut tx, organisation, id).await?;
+    }
 
     let new_owner = users::get(&mut tx, organisation, grantor.user_id).await?;
     let [old_owner_field, new_owner_field] = [&previous_owner, &new_owner]

@@ -12,7 +12,7 @@ use axum::response::Response;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::{Tx, tokens};
@@ -23,6 +23,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::time::Duration;
 
 /// Creates an enrolment token. The token enrols a single agent unless `uses` specifies more.
+/// If you create it with an API token, it expires and is revoked with that token.
 #[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
     request_body = types::NewEnrollmentToken, responses((status = 201, body = types::CreatedEnrollmentToken)))]
 pub(super) async fn create(
@@ -41,7 +42,7 @@ pub(super) async fn create(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
 
-    VerifiedAdmin::lock(&mut tx, &caller).await?;
+    let grantor = VerifiedAdmin::lock(&mut tx, &caller).await?;
     if tokens::count_usable(&mut tx, caller.organisation, now).await?
         >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS
     {
@@ -56,7 +57,7 @@ pub(super) async fn create(
         organisation: caller.organisation,
         created_by: caller.actor,
         region,
-        ttl,
+        expires_at: grantor.limit_deadline(now + TimeDelta::from_std(ttl)),
         uses: new_token.uses.unwrap_or(1),
         is_ephemeral: new_token.ephemeral.unwrap_or_default(),
         addresses: settings.advertised_addresses(),

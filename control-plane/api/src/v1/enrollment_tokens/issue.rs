@@ -5,13 +5,12 @@ use hyperverge_api_types::CreatedEnrollmentToken;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ActorId, EnrollmentTokenId, OrganisationId};
-use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::regions::Region;
 use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::token::{EnrollmentToken, SECRET_BYTES, secret_hash};
 use rand::RngExt;
-use std::time::Duration;
 
 /// Settings for a new enrolment token, including the addresses that agents use to reach the control
 /// plane.
@@ -19,7 +18,7 @@ pub(crate) struct TokenOptions {
     pub(crate) organisation: OrganisationId,
     pub(crate) created_by: ActorId,
     pub(crate) region: Region,
-    pub(crate) ttl: Duration,
+    pub(crate) expires_at: Timestamp,
     pub(crate) uses: i64,
     pub(crate) is_ephemeral: bool,
     pub(crate) addresses: Vec<String>,
@@ -41,13 +40,12 @@ pub(crate) async fn issue_token(
         EnrollmentToken::new(options.addresses, link_keys, assignment_key, region.clone(), &secret);
     token.url = options.url;
 
-    let ttl = TimeDelta::from_std(options.ttl);
     let created_token = CreatedEnrollmentToken {
         id: clock::new_id(),
         token: token.to_text(),
         region,
         created_at: ApiTimestamp::from(now),
-        expires_at: ApiTimestamp::from(now + ttl),
+        expires_at: ApiTimestamp::from(options.expires_at),
         uses: options.uses,
         ephemeral: options.is_ephemeral,
         install_line: None,

@@ -4,6 +4,7 @@ use super::issue::{TokenOptions, issue_token};
 use crate::limits::LOCAL_AGENT_TOKEN_TTL;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::readiness::LOCAL_REGION;
+use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, organisations, regions};
 
@@ -31,7 +32,7 @@ pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, 
         organisation,
         created_by: owner_id.into(),
         region,
-        ttl: LOCAL_AGENT_TOKEN_TTL,
+        expires_at: now + TimeDelta::from_std(LOCAL_AGENT_TOKEN_TTL),
         uses: 1,
         is_ephemeral: false,
         addresses: vec![address],

@@ -12,14 +12,15 @@ use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::people::email;
+use hyperverge_control_core::time_text::format_utc;
 use hyperverge_control_services::auth::{methods, opaque};
 use hyperverge_control_services::notify::{AccountEmail, send_account_email};
 use hyperverge_control_store::audit::{self, AuditEvent, Diff, Field};
 use hyperverge_control_store::links::{self, INVITATION, Link};
 use hyperverge_control_store::{Tx, accounts, organisations, users};
 
-/// Invites a user by email and returns the invitation link, which is valid for one week. Inviting
-/// the same address again invalidates the previous link.
+/// Invites a user by email and returns the invitation link, which is valid for one week, or until
+/// the API token that created it ends. Inviting the same address again invalidates the previous link.
 #[utoipa::path(post, path = "/people", tag = "people", operation_id = "invite_person",
     request_body = types::NewPerson, responses((status = 201, body = types::Invitation)))]
 pub(super) async fn invite(
@@ -31,7 +32,8 @@ pub(super) async fn invite(
     let email = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    VerifiedAdmin::lock(&mut tx, &caller).await?.ensure_can_grant(role)?;
+    let grantor = VerifiedAdmin::lock(&mut tx, &caller).await?;
+    grantor.ensure_can_grant(role)?;
     let now = tx.now().await?;
 
     if users::find_by_email(&mut tx, &email).await?.is_some() {
@@ -53,7 +55,7 @@ pub(super) async fn invite(
         teams: parse_membership(&teams)?,
         created_by: caller.actor,
         created_at: now,
-        expires_at: now + INVITATION_TTL,
+        expires_at: grantor.limit_deadline(now + INVITATION_TTL),
     };
     links::replace(&mut tx, INVITATION, &link, hash).await?;
     audit_invitation(&mut tx, &caller, &link).await?;
@@ -75,7 +77,8 @@ pub(super) async fn invite(
     let intro = format!(
         "{inviter} has invited you to join {team} on HyperVerge, an uptime monitoring \
          service. To accept, open the link below and {next_step}. This invitation \
-         expires in 7 days."
+         expires on {}.",
+        format_utc(link.expires_at)
     );
     let subject = "You are invited to HyperVerge";
     let message =

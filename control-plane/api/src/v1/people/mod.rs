@@ -14,7 +14,8 @@ use crate::precondition::content_revision;
 use crate::resource::Kind;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::UserId;
-use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::people::{Caller, Role, delegation};
+use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, api_tokens, names, organisations, teams};
 use utoipa_axum::router::OpenApiRouter;
@@ -50,6 +51,8 @@ pub(super) struct VerifiedAdmin {
     /// The calling user, or the token's owner if the request uses an API token.
     pub(super) user_id: UserId,
     role: Role,
+    /// When the API token that makes the request expires.
+    expires_at: Option<Timestamp>,
 }
 
 impl VerifiedAdmin {
@@ -60,6 +63,7 @@ impl VerifiedAdmin {
         organisations::lock(tx, organisation).await?;
         let user_id = caller.actor.as_user();
         let token = api_tokens::get(tx, organisation, caller.actor.as_token()).await?;
+        let expires_at = token.as_ref().and_then(|token| token.expires_at);
         let (user_id, role) = match token {
             Some(token) => (token.person_id, token.effective_role()),
             None => (user_id, users::active_role(tx, organisation, user_id).await?),
@@ -68,7 +72,17 @@ impl VerifiedAdmin {
         let role = role.ok_or_else(|| {
             Problem::forbidden("this action requires the admin role, which you no longer have")
         })?;
-        Ok(Self { user_id, role })
+        Ok(Self { user_id, role, expires_at })
+    }
+
+    /// Returns when a credential that the caller issues must expire. `None` means never.
+    pub(super) fn limit_expiry(&self, requested: Option<Timestamp>) -> Option<Timestamp> {
+        delegation::limit_expiry(requested, self.expires_at)
+    }
+
+    /// Like [`Self::limit_expiry`], for a credential that always expires.
+    pub(super) fn limit_deadline(&self, requested: Timestamp) -> Timestamp {
+        self.limit_expiry(Some(requested)).unwrap_or(requested)
     }
 
     /// Returns an error if `role` is higher than the caller's own role.

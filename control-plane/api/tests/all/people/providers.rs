@@ -2,10 +2,11 @@
 //! accounts.
 
 use crate::support::provider::{OWNER_EMAIL, SsoFixture, user_claims};
-use crate::support::provider::{USER_EMAIL, fixture_with_sso_admin};
+use crate::support::provider::{USER_EMAIL, fixture_with_sso_admin, query_param};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Method;
+use http::header::LOCATION;
 use hyperverge_control_base::clock;
 use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
@@ -77,6 +78,46 @@ async fn oidc_claims_produce_expected_role_or_error_message() {
         };
         assert!(outcome.contains(expected), "{id_token}: {outcome}");
     }
+}
+
+/// Signs in, returning each of `results` in turn. Returns the extra scope and the prompt of each
+/// authorisation request, followed by the final redirect.
+async fn sign_in_steps(fixture: &SsoFixture, results: &[&str]) -> Vec<String> {
+    let mut response = fixture.app.get("/api/v1/auth/oidc/begin", "").await;
+    let mut steps = Vec::new();
+    for result in results {
+        let url = response.headers[LOCATION].to_str().expect("a URL");
+        let scope = query_param(url, "scope").expect("a redirect to the provider");
+        let prompt = query_param(url, "prompt").unwrap_or_default();
+        steps.push(format!("{} {prompt}", scope.replace("openid email profile", "")).trim().into());
+        response = fixture.call_back(url, &response.headers, result).await;
+    }
+    steps.push(response.headers[LOCATION].to_str().expect("a URL").to_owned());
+    steps
+}
+
+#[tokio::test]
+async fn sign_in_requests_refresh_token_whenever_provider_offers_one() {
+    let fixture = SsoFixture::new(TestApp::new().await).await;
+    fixture.set_claims(user_claims("ann", &["ops"]));
+    let steps = async |results: &[&str]| sign_in_steps(&fixture, results).await;
+    assert_eq!(steps(&["code=c"]).await, ["", "/ui/"]);
+
+    fixture.provider().scopes_supported = vec!["openid", "offline_access"];
+    assert_eq!(steps(&["error=invalid_scope", "code=c"]).await, ["offline_access", "", "/ui/"]);
+    fixture.provider().code_error = Some("not_allowed");
+    assert_eq!(steps(&["code=c", "code=c"]).await, ["offline_access", "", "/ui/"]);
+    let with_consent = ["offline_access", "offline_access consent", "/ui/"];
+    assert_eq!(steps(&["code=c", "code=c"]).await, with_consent);
+    assert!(steps(&["code=c", "error=access_denied"]).await[2].contains("refused"));
+
+    // Once a token is stored, there is no need for another consent prompt.
+    for token in [Some("first".to_owned()), None] {
+        fixture.provider().refresh_token = token;
+        assert_eq!(steps(&["code=c"]).await, ["offline_access", "/ui/"]);
+    }
+    fixture.configure(|oidc| oidc.offline_access = false);
+    assert_eq!(steps(&["code=c"]).await, ["", "/ui/"]);
 }
 
 #[tokio::test]

@@ -13,6 +13,8 @@ pub enum OidcError {
     Discovery(String),
     #[error("{0}")]
     TokenRequest(String),
+    #[error("{message}")]
+    CodeRejected { code: String, message: String },
     #[error("{0}")]
     InvalidIdToken(String),
     #[error("the SSO provider did not return an ID token")]

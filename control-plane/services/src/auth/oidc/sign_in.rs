@@ -202,6 +202,17 @@ async fn sync_email(
 }
 
 impl SsoSignIn<'_> {
+    /// Returns `true` if the provider has just issued a refresh token, or a usable one is stored.
+    pub async fn has_refresh_token(&self, tx: &mut Tx) -> Result<bool, StoreError> {
+        let identity =
+            identities::find_by_subject(tx, &self.settings.issuer, &self.assertion.subject).await?;
+        let is_stored = identity.is_some_and(|identity| {
+            identity.sealed_refresh.is_some()
+                && identity.client_id.as_ref() == Some(&self.settings.client_id)
+        });
+        Ok(is_stored || self.assertion.refresh_token.is_some())
+    }
+
     /// Returns the user's normalised email address, if it is valid.
     pub fn email(&self) -> Option<String> {
         email::normalise(&self.assertion.claims.email.as_ref()?.address).ok()

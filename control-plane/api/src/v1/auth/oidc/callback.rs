@@ -1,7 +1,7 @@
 //! `GET /auth/oidc/callback`, which handles the redirect back from the SSO provider.
 
 use super::super::{cookie, issue_tokens, user_agent};
-use super::decrypt_sign_in_state;
+use super::{decrypt_sign_in_state, start_attempt};
 use crate::client::ClientNetwork;
 use crate::input::Params;
 use crate::{Api, Problem};
@@ -10,8 +10,10 @@ use axum::response::{IntoResponse, Redirect, Response};
 use http::HeaderMap;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
-use hyperverge_control_core::people::DenialReason;
-use hyperverge_control_services::auth::oidc::{self, AuthFlowState, Provider, SsoSignIn};
+use hyperverge_control_core::people::{DenialReason, OfflineAccess};
+use hyperverge_control_services::auth::oidc::{
+    self, AuthFlowState, OidcError, Provider, SsoSignIn,
+};
 use hyperverge_control_services::notify::spawn_account_email;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
@@ -37,10 +39,19 @@ pub(in crate::v1) struct CallbackParams {
     error: Option<String>,
 }
 
+enum Outcome {
+    /// Contains the session cookie.
+    SignedIn(HeaderMap),
+    /// Contains the message for the user.
+    Rejected(String),
+    /// The sign-in must be repeated with a different request for a refresh token.
+    Retry(OfflineAccess),
+}
+
 /// Completes an SSO sign-in and redirects to the console.
 #[utoipa::path(get, path = "/auth/oidc/callback", tag = "auth", operation_id = "finish_oidc", security(()),
     params(CallbackParams),
-    responses((status = 303, description = "Redirects to the console, with a session or an error message")))]
+    responses((status = 303, description = "Redirects to the console, with a session or an error message, or back to the provider for a refresh token")))]
 pub(in crate::v1) async fn callback(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
@@ -48,13 +59,18 @@ pub(in crate::v1) async fn callback(
     Params(params): Params<CallbackParams>,
 ) -> Result<Response, Problem> {
     let flow_state = decrypt_sign_in_state(&api, &headers);
-    let is_linking =
-        flow_state.as_ref().is_some_and(|flow_state| flow_state.account_to_link.is_some());
-    let redirect_path = if is_linking { "/ui/settings" } else { "/ui/" };
+    let account_to_link = flow_state.as_ref().and_then(|flow_state| flow_state.account_to_link);
+    let redirect_path = if account_to_link.is_some() { "/ui/settings" } else { "/ui/" };
 
     match complete_sign_in(&api, network, &headers, flow_state, params).await? {
-        Ok(session_cookie) => Ok((session_cookie, Redirect::to(redirect_path)).into_response()),
-        Err(reason) => {
+        Outcome::Retry(offline_access) => {
+            let (cookie, url) = start_attempt(&api, account_to_link, offline_access).await?;
+            Ok((cookie, Redirect::to(&url)).into_response())
+        }
+        Outcome::SignedIn(session_cookie) => {
+            Ok((session_cookie, Redirect::to(redirect_path)).into_response())
+        }
+        Outcome::Rejected(reason) => {
             warn!(why = reason, "SSO sign-in failed");
             let encoded_reason =
                 url::form_urlencoded::byte_serialize(reason.as_bytes()).collect::<String>();
@@ -69,73 +85,98 @@ async fn complete_sign_in(
     headers: &HeaderMap,
     flow_state: Option<AuthFlowState>,
     params: CallbackParams,
-) -> Result<Result<HeaderMap, String>, Problem> {
-    let CallbackParams { state: Some(state), code: Some(code), .. } = params else {
+) -> Result<Outcome, Problem> {
+    let state = params.state.unwrap_or_default();
+    let flow_state = flow_state.filter(|flow_state| flow_state.accepts_callback(&state));
+    let Some(code) = params.code else {
         // Only display known error codes, because an attacker can put arbitrary text in this
         // parameter.
-        let error_code = params.error.as_deref();
+        let error_code = params.error.unwrap_or_default();
         let known_error =
-            ERROR_DESCRIPTIONS.iter().find(|(known_code, _)| Some(*known_code) == error_code);
+            ERROR_DESCRIPTIONS.iter().find(|(known_code, _)| *known_code == error_code);
         let description = known_error.map_or("unknown error", |(_, description)| description);
-        return Ok(Err(format!("the SSO provider rejected the sign-in: {description}")));
+        let message = format!("the SSO provider rejected the sign-in: {description}");
+        return Ok(retry_or_reject(flow_state.as_ref(), &error_code, message));
     };
-    let Some(flow_state) = flow_state.filter(|flow_state| flow_state.accepts_callback(&state))
-    else {
-        return Ok(Err(
-            "this sign-in has expired or was started in another browser; try again".to_owned()
+    let Some(flow_state) = flow_state else {
+        return Ok(Outcome::Rejected(
+            "this sign-in has expired or was started in another browser; try again".to_owned(),
         ));
     };
 
     let code_exchange = async {
         let provider = Provider::discover(&api.shared).await?;
-        Ok::<_, oidc::OidcError>((
-            provider.finish_flow(&flow_state, code).await?,
-            provider.settings,
-        ))
+        Ok::<_, OidcError>((provider.finish_flow(&flow_state, code).await?, provider.settings))
     };
     let (claims, settings) = match code_exchange.await {
         Ok(result) => result,
-        Err(reason) => return Ok(Err(reason.to_string())),
+        Err(OidcError::CodeRejected { code, message }) => {
+            return Ok(retry_or_reject(Some(&flow_state), &code, message));
+        }
+        Err(reason) => return Ok(Outcome::Rejected(reason.to_string())),
     };
 
     let mut tx = api.shared.store.begin().await?;
     let Some(organisation) = oidc::sso_organisation(&mut tx, &settings).await? else {
         let reason = "no organisation is set up for SSO; register the first account, or check that \
          `[oidc] organisation` matches exactly one organisation";
-        return Ok(Err(reason.to_owned()));
+        return Ok(Outcome::Rejected(reason.to_owned()));
     };
     organisations::lock(&mut tx, organisation).await?;
     let user_to_link = load_user_to_link(&mut tx, flow_state.account_to_link).await?;
     if user_to_link.is_none() && flow_state.account_to_link.is_some() {
-        return Ok(Err("your session has expired; sign in again to link your account".to_owned()));
+        let reason = "your session has expired; sign in again to link your account";
+        return Ok(Outcome::Rejected(reason.to_owned()));
     }
 
-    let shared = &api.shared;
-    let claims = &claims;
-    let settings = &settings;
     let attempt = SsoSignIn {
-        shared,
-        settings,
+        shared: &api.shared,
+        settings: &settings,
         organisation,
-        assertion: claims,
+        assertion: &claims,
         network,
         linking_user: user_to_link,
     };
+    admit(tx, api, &attempt, flow_state.offline_access, headers).await
+}
+
+fn retry_or_reject(flow_state: Option<&AuthFlowState>, code: &str, message: String) -> Outcome {
+    let retry = flow_state.and_then(|flow_state| flow_state.offline_access.retry_after_error(code));
+    let Some(offline_access) = retry else { return Outcome::Rejected(message) };
+    warn!(code, "the SSO provider rejected offline access, so this user cannot be verified daily");
+    Outcome::Retry(offline_access)
+}
+
+/// Starts a session for an authenticated user, if the access policy allows it.
+async fn admit(
+    mut tx: Tx,
+    api: &Api,
+    attempt: &SsoSignIn<'_>,
+    offline_access: OfflineAccess,
+    headers: &HeaderMap,
+) -> Result<Outcome, Problem> {
+    let SsoSignIn { organisation, network, .. } = *attempt;
+    let has_refresh_token = attempt.has_refresh_token(&mut tx).await?;
+    let retry = offline_access.retry_without_token().filter(|_| !has_refresh_token);
+
     let mut emails = Vec::new();
-    let outcome = match oidc::sign_in(&mut tx, &attempt, &mut emails).await? {
-        Ok(user) => {
-            audit::record_sign_in(&mut tx, &user, network, "provider").await?;
-            let session_id = hyperverge_control_base::clock::new_id();
-            let token_pair =
-                issue_tokens(&mut tx, api, &user, session_id, user_agent(headers)).await?;
-            login_sessions::mark_sso(&mut tx, organisation, session_id).await?;
-            Ok(cookie::set_session(&token_pair.refresh_token, api.is_https()))
-        }
-        Err(rejection) => Err(record_rejection(&mut tx, &attempt, rejection).await?),
+    let outcome = match oidc::sign_in(&mut tx, attempt, &mut emails).await? {
+        Ok(user) => match retry {
+            Some(retry) => Outcome::Retry(retry),
+            None => {
+                audit::record_sign_in(&mut tx, &user, network, "provider").await?;
+                let session_id = hyperverge_control_base::clock::new_id();
+                let token_pair =
+                    issue_tokens(&mut tx, api, &user, session_id, user_agent(headers)).await?;
+                login_sessions::mark_sso(&mut tx, organisation, session_id).await?;
+                Outcome::SignedIn(cookie::set_session(&token_pair.refresh_token, api.is_https()))
+            }
+        },
+        Err(rejection) => Outcome::Rejected(record_rejection(&mut tx, attempt, rejection).await?),
     };
 
     tx.commit().await?;
-    emails.into_iter().for_each(|email| spawn_account_email(shared, email));
+    emails.into_iter().for_each(|email| spawn_account_email(&api.shared, email));
     Ok(outcome)
 }
 

@@ -13,6 +13,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::HeaderMap;
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
+use hyperverge_control_core::people::OfflineAccess;
 use hyperverge_control_services::auth::oidc::{AuthFlowState, Provider};
 use hyperverge_control_store::organisations;
 use serde::Serialize;
@@ -62,10 +63,18 @@ pub(in crate::v1) async fn start_sign_in(
     api: &Api,
     account_to_link: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<(HeaderMap, String), Problem> {
+    start_attempt(api, account_to_link, OfflineAccess::Requested).await
+}
+
+async fn start_attempt(
+    api: &Api,
+    account_to_link: Option<(OrganisationId, UserId, SessionId)>,
+    offline_access: OfflineAccess,
+) -> Result<(HeaderMap, String), Problem> {
     let provider = Provider::discover(&api.shared)
         .await
         .map_err(|error| Problem::unavailable(error.to_string()))?;
-    let (url, mut state) = provider.start_flow();
+    let (url, mut state) = provider.start_flow(offline_access);
     state.account_to_link = account_to_link;
     let state_json = serde_json::to_vec(&state).map_err(Problem::internal)?;
     let encrypted_state =
