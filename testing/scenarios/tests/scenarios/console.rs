@@ -139,8 +139,6 @@ async fn console_edits_routes_channels_and_regions() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reusable_ui_components_display_current_state() -> Result<()> {
-    // Use a separate installation, because another monitor in the only region would delay alerts by
-    // up to 30 seconds.
     let testbed =
         Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() })
             .await?;

@@ -24,9 +24,6 @@ const CONFIRMATION_INTERVAL_MS: i64 = 1_000;
 /// Maximum delay between a status change and its alert, in milliseconds. Excludes the time spent
 /// waiting to group related alerts.
 const MAX_NOTIFY_DELAY_MS: i64 = 3_000;
-/// How long an alert for a single-region monitor waits for that region's other results, in
-/// milliseconds.
-const SINGLE_REGION_WAIT_MS: i64 = 30_000;
 /// Maximum number of transactions between a verdict and its alert, including retries after
 /// conflicts.
 pub(super) const MAX_TRANSACTIONS: i64 = 10;
@@ -251,8 +248,6 @@ impl TimelinessChecker {
         }
         if notices.has_recent_outage_alert(deadline) {
             deadline += MIN_GROUP_UPDATE_INTERVAL.as_millis();
-        } else if config.regions.len() == 1 {
-            deadline += SINGLE_REGION_WAIT_MS;
         }
         let is_interrupted =
             notify_after > 0 && self.overlaps_infrastructure_fault(*detected_at, deadline);

@@ -72,8 +72,7 @@ fn healthy_parent_is_checked_instead_of_awaited() {
         ]
         faults = [{ kind = "refuse", at = "7m", for = "3m", monitors = ["shop"] }]
         "#;
-    // With a single region, the alert also waits until that region's own network has been ruled out.
-    for report in run(scenario).skip(1) {
+    for report in run(scenario) {
         let down = report.verdicts.iter().find(|change| change.to == "down").unwrap();
         assert!(report.notifications[0].at_ms - down.at_ms < 12_000, "{:?}", report.notifications);
     }
