@@ -93,7 +93,8 @@ async fn assert_trusted_once_configured(
             assert!(error.contains("add the CA to [tls] ca_file"), "{variable}: {error}");
         }
 
-        write("trusted.pem", server_identity.cert.pem());
+        // Windows editors add a byte order mark.
+        write("trusted.pem", format!("\u{feff}{}", server_identity.cert.pem()));
         server.signal(Signal::HUP);
         server.wait_for_log("configuration reloaded");
         for path in &test_paths {

@@ -3,7 +3,9 @@
 use crate::ca_file::{self, CaFileError, PemError};
 use rustls::RootCertStore;
 use rustls_native_certs::CertificateResult;
+use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, TrustAnchor};
+use std::path::Path;
 
 /// Trusted certificate authorities.
 #[derive(Debug, Clone)]
@@ -54,7 +56,11 @@ impl Roots {
     /// Adds the host's trust store, which `SSL_CERT_FILE` and `SSL_CERT_DIR` can override. Invalid
     /// certificates are skipped, and their count is logged.
     pub fn with_host_store(self) -> Self {
-        self.with_native_certs(rustls_native_certs::load_native_certs())
+        let mut native_certs = rustls_native_certs::load_native_certs();
+        if let Some(path) = std::env::var_os("SSL_CERT_FILE") {
+            add_skipped_certificates(&mut native_certs, path.as_ref());
+        }
+        self.with_native_certs(native_certs)
     }
 
     fn with_native_certs(mut self, native_certs: CertificateResult) -> Self {
@@ -111,12 +117,22 @@ impl Roots {
     }
 }
 
+/// Adds the certificates that the standard parser skips, for example after a byte order mark. That
+/// parser has already reported any errors.
+fn add_skipped_certificates(native_certs: &mut CertificateResult, path: &Path) {
+    let pem = ca_file::normalise_pem(&std::fs::read(path).unwrap_or_default());
+    for certificate in CertificateDer::pem_slice_iter(&pem).flatten() {
+        if !native_certs.certs.contains(&certificate) {
+            native_certs.certs.push(certificate);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
     use rustls_native_certs::load_certs_from_paths;
-    use std::path::Path;
 
     fn generate_ca_pem() -> String {
         let mut params = CertificateParams::default();

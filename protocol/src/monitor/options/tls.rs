@@ -100,7 +100,8 @@ fn deserialize_pins<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<St
     Ok(pins)
 }
 
-/// Repairs PEM that was indented or concatenated, because released agents can't parse it.
+/// Repairs PEM that was indented or concatenated, because the PEM parser skips a block that doesn't
+/// start at the beginning of a line.
 fn deserialize_pem<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     let repair = |pem: String| {
         // The previous file may lack its final line ending.
