@@ -12,8 +12,9 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, Agent, AgentState, LaneCursor};
 use hyperverge_control_store::{Store, StoreError, assignments};
-use hyperverge_protocol::version;
+use hyperverge_protocol::version::{self, MINIMUM_VERSION};
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
+use tracing::warn;
 use uuid::Uuid;
 
 /// An agent whose new session has been recorded in the database.
@@ -55,6 +56,11 @@ async fn try_admit(
         Err(rejection) => return Ok(Err(rejection)),
     };
     if version::is_unsupported(&hello.version) {
+        warn!(
+            agent = agent.id,
+            version = hello.version,
+            "rejected an agent that is too old; upgrade it to {MINIMUM_VERSION} or later"
+        );
         record_rejected_version(store, &agent, &hello.version).await?;
         return Ok(Err(refusal::unsupported_version(&hello.version)));
     }

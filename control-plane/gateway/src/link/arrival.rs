@@ -150,6 +150,7 @@ async fn handle_enrolment(
     }
     if version::is_unsupported(&request.version) {
         record_result(Enrolment::Refused);
+        info!(%address, version = request.version, "did not enrol an agent that is too old");
         return Err(CloseReason::Rejected(refusal::unsupported_version(&request.version)));
     }
     if let Some(retry_after) = gateway.token_throttle.retry_after(address, clock::monotonic()) {

@@ -60,6 +60,9 @@ async fn unknown_quarantined_and_revoked_agents_are_rejected() {
 
 #[tokio::test]
 async fn agent_before_the_minimum_version_is_rejected_until_it_is_upgraded() {
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+    let _guard = tracing::subscriber::set_default(subscriber);
     let gateway = TestGateway::start().await;
     let agent = gateway.enrolled_agent("eu-west").await;
     let mut link = agent.connect().await;
@@ -67,6 +70,9 @@ async fn agent_before_the_minimum_version_is_rejected_until_it_is_upgraded() {
     let rejection = link.expect_rejection(RefusalCode::UnsupportedVersion).await;
     assert!(rejection.fatal, "an agent that doesn't know the code must close the session");
     assert!(rejection.message.contains("0.5.0 is too old; upgrade it to 0.6.0"), "{rejection:?}");
+    let log = std::fs::read_to_string(log.path()).unwrap();
+    let line = log.lines().find(|line| line.contains("rejected an agent that is too old"));
+    assert!(line.is_some_and(|line| line.contains(&agent.id()) && line.contains("0.5.0")), "{log}");
 
     let reason = async || {
         let mut tx = gateway.shared.store.read().await.unwrap();
