@@ -6,6 +6,7 @@ use super::endpoint::{Endpoint, Scheme};
 use super::target::{Listing, SharedStringMap, Target};
 use crate::client::{Transport, http_client_builder};
 use anyhow::{Context, Result, anyhow, ensure};
+use hyperverge_control_core::secrets::{MARKER, redact_target};
 use hyperverge_import::format_yaml_error;
 use hyperverge_import::name;
 use serde::Deserialize;
@@ -142,10 +143,13 @@ fn add_targets<L: Into<String>>(groups: Vec<TargetGroup<L>>, listing: &mut Listi
         let monitor_labels = SharedStringMap::new(public_labels);
 
         for address in targets.iter().flatten().map(|address| address.trim()) {
-            let redacted_address = without_secrets(address);
+            let redacted_address = redact_target(without_secrets(address));
             listing.add(Target {
                 origin: format!("target {redacted_address}"),
-                name: name::with_hash_suffix(&name::slugify(redacted_address), address),
+                name: name::with_hash_suffix(
+                    &name::slugify(&redacted_address.replace(MARKER, "")),
+                    address,
+                ),
                 endpoint: parse_endpoint(address, labels.get("__scheme__")),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),
@@ -175,7 +179,9 @@ fn parse_endpoint(address: &str, scheme_label: Option<&String>) -> Result<Endpoi
     // Parse with the `tcp` scheme, because `http` would drop an explicit port 80.
     let url = Url::parse(&format!("tcp://{rest}")).map_err(|error| error.to_string())?;
     if !url.username().is_empty() || url.password().is_some() {
-        return Err("the URL contains credentials. Move them to the template".to_owned());
+        return Err(
+            "the URL contains credentials. Use a named secret in the template instead".to_owned()
+        );
     }
 
     let path = &url[Position::BeforePath..Position::AfterQuery];

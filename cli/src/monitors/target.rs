@@ -138,7 +138,7 @@ fn suggest_name(target: &str) -> String {
     let address = target.split_once("://").map_or(target, |(_, address)| address);
     let address = address.split(['?', '#']).next().unwrap_or_default();
     let address = address.rsplit('@').next().unwrap_or_default();
-    hyperverge_import::name::slugify(address.trim_start_matches("www."))
+    hyperverge_import::name::slugify_address(address.trim_start_matches("www."))
 }
 
 #[cfg(test)]

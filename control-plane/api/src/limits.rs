@@ -139,6 +139,9 @@ pub const DIFFERENCE_CACHE_THRESHOLD: usize = 100;
 
 /// Number of bytes kept from the end of a job's log.
 pub const JOB_LOG_TAIL_BYTES: usize = 4_096;
+/// How much of the end of a job's log is searched for secrets. This is more than is stored, so that
+/// truncation doesn't separate a secret from the name that identifies it.
+pub const JOB_LOG_SCAN_BYTES: usize = 2 * JOB_LOG_TAIL_BYTES;
 /// Maximum number of bytes read from a job's log. The rest is ignored.
 pub const MAX_JOB_LOG_READ_BYTES: usize = 16 * 1024 * 1024;
 

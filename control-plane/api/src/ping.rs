@@ -1,7 +1,7 @@
 //! `/ping/{key}`, which receives heartbeat pings from jobs by GET, HEAD or POST.
 
 use super::{Api, Problem};
-use crate::limits::{JOB_LOG_TAIL_BYTES, MAX_JOB_LOG_READ_BYTES};
+use crate::limits::{JOB_LOG_SCAN_BYTES, JOB_LOG_TAIL_BYTES, MAX_JOB_LOG_READ_BYTES};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Path, Request, State};
@@ -89,9 +89,10 @@ async fn handle_ping(
     }
 
     let received_at = read_tx.now().await?;
-    let log = redact_log(&log, key);
     drop(read_tx);
 
+    let mut log = redact_log(&log, Some(key));
+    keep_tail(&mut log, JOB_LOG_TAIL_BYTES);
     let report = JobReport { id: clock::new_id(), at: received_at, kind, exit_code, log };
     let to_spooled_report = |report| SpooledReport { organisation_id, monitor_id, report };
     let mut tx = match api.shared.store.job_spool() {
@@ -153,7 +154,7 @@ async fn read_log_tail(mut body: Body) -> String {
         bytes_read += data.len();
         tail.reserve(decoder.max_utf8_buffer_length(data.len()).unwrap_or_default());
         let (_input_empty, ..) = decoder.decode_to_string(data, &mut tail, false);
-        tail.drain(..tail.ceil_char_boundary(tail.len().saturating_sub(JOB_LOG_TAIL_BYTES)));
+        keep_tail(&mut tail, JOB_LOG_SCAN_BYTES);
         if bytes_read > MAX_JOB_LOG_READ_BYTES {
             break;
         }
@@ -163,18 +164,22 @@ async fn read_log_tail(mut body: Body) -> String {
     tail.replace('\0', " ")
 }
 
+fn keep_tail(text: &mut String, max_bytes: usize) {
+    text.drain(..text.ceil_char_boundary(text.len().saturating_sub(max_bytes)));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[tokio::test]
     async fn long_utf16_log_keeps_its_last_lines() {
-        let log = format!("\u{feff}{}Größe überschritten", "é".repeat(JOB_LOG_TAIL_BYTES));
+        let log = format!("\u{feff}{}Größe überschritten", "é".repeat(JOB_LOG_SCAN_BYTES));
         let utf16: Vec<u8> = log.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [utf16, log.into_bytes()] {
             let tail = read_log_tail(bytes.into()).await;
             assert_eq!(tail.trim_start_matches('é'), "Größe überschritten");
-            assert!(tail.len() <= JOB_LOG_TAIL_BYTES);
+            assert!(tail.len() <= JOB_LOG_SCAN_BYTES);
         }
     }
 }

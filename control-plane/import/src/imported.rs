@@ -10,6 +10,8 @@ use super::resource::{self, PackedMonitor, StatusPage};
 use super::sanitize;
 use crate::name::UniqueNames;
 pub(super) use crate::name::slugify;
+use crate::name::slugify_address;
+use hyperverge_control_core::secrets::redact_target;
 use hyperverge_protocol::limits::MAX_TITLE_CHARS;
 use hyperverge_protocol::redaction::excerpt;
 use serde::de::DeserializeOwned;
@@ -224,7 +226,7 @@ impl ImportOutput {
             }
         }
 
-        let name = self.monitor_names.allocate(&slugify(name), '-');
+        let name = self.monitor_names.allocate(&slugify_address(name), '-');
         draft.spec.name.clone_from(&name);
         self.key_names.append(&mut draft.key_names);
         self.credential_values.append(&mut draft.credential_values);
@@ -260,7 +262,9 @@ impl ImportOutput {
 /// Returns the monitor's original name for use as its title, unless the slug is identical.
 pub(super) fn display_title(text: &str) -> Option<String> {
     let line = excerpt(text.trim(), MAX_TITLE_CHARS - 1);
-    (!line.is_empty() && line != slugify(text)).then_some(line)
+    // Some tools use the URL as the default title.
+    let has_key = redact_target(text) != text;
+    (!line.is_empty() && line != slugify(text) && !has_key).then_some(line)
 }
 
 /// Returns the string at `key`, or `fallback`. This can identify an entry even if the rest of it

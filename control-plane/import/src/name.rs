@@ -1,5 +1,6 @@
 //! Derives monitor names from arbitrary text.
 
+use hyperverge_control_core::secrets::{MARKER, redact_target};
 use std::collections::BTreeMap;
 
 /// Maximum length of a generated name, leaving room for a numeric suffix.
@@ -39,6 +40,16 @@ pub fn slugify(text: &str) -> String {
     let name: String = words.collect::<Vec<_>>().join("-").chars().take(MAX_NAME_LEN).collect();
     let name = name.trim_matches('-');
     if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }
+}
+
+/// Converts a host and path to a slug. Keys are left out, because names appear in alerts and
+/// metrics, and a hash keeps the slugs of addresses with different keys apart.
+pub fn slugify_address(address: &str) -> String {
+    let redacted_address = redact_target(address);
+    if redacted_address == address {
+        return slugify(address);
+    }
+    with_hash_suffix(&slugify(&redacted_address.replace(MARKER, "")), address)
 }
 
 /// Derives a monitor name prefix from an API's title.
@@ -115,6 +126,14 @@ mod tests {
         let mut names = UniqueNames::default();
         let allocated = ["a", "a-3", "a", "a", "a-2"].map(|name| names.allocate(name, '-'));
         assert_eq!(allocated, ["a", "a-3", "a-2", "a-4", "a-2-2"]);
+    }
+
+    #[test]
+    fn address_slug_omits_keys() {
+        let slug = |key| slugify_address(&format!("a.test/v3/{key}/status"));
+        assert_eq!(slug("customer-subscriptions"), "a-test-v3-customer-subscriptions-status");
+        assert!(is_hashed_form(&slug("9aa3d95b3bc440fa88ea"), "a-test-v3-status"));
+        assert_ne!(slug("9aa3d95b3bc440fa88ea"), slug("b1b15e88fa7972254124"));
     }
 
     #[test]

@@ -34,6 +34,8 @@ pub const UPGRADE_WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 pub const UPGRADE_WARNING_DELAY: Duration = Duration::from_secs(1);
 /// Interval between warnings that older control planes are blocking an upgrade.
 pub const UPGRADE_WARNING_INTERVAL: Duration = Duration::from_secs(10);
+/// How long after an upgrade each start looks for secrets that an older replica has since stored.
+pub const UPGRADE_REPEAT_PERIOD: TimeDelta = TimeDelta::from_days(1);
 /// Disk space that must remain free during a vacuum.
 pub const VACUUM_DISK_RESERVE_BYTES: i64 = 8 * 1024 * 1024;
 /// How long WAL truncation may block writers while it waits for readers to finish.

@@ -18,12 +18,14 @@ mod encodings;
 mod failure;
 pub mod fields;
 mod json_tokens;
+mod log;
 mod message;
 mod response;
 mod response_secrets;
 mod row;
 
 pub use crate::legacy::{redact_message, replace_values};
+pub use log::redact_log;
 pub use message::AssertionValue;
 pub(crate) use message::{redact_prose, redact_value};
 pub use response::redact_response;

@@ -74,7 +74,7 @@ pub fn redact_sample(sample: &[u8]) -> Option<Vec<u8>> {
 
 /// Builds a redactor for the secrets found in `sample`, so that they are also masked where they
 /// appear without a sensitive field name.
-fn redactor_for_sample(sample: &[u8]) -> Option<Redactor> {
+pub(super) fn redactor_for_sample(sample: &[u8]) -> Option<Redactor> {
     let text = Some(String::from_utf8_lossy(sample)).filter(|text| !text.is_empty())?;
     let spans = response_secrets::find_secrets(&text).into_iter();
     let tokens: Vec<&str> = spans.filter_map(|span| extract_token(&text[span.range])).collect();

@@ -6,7 +6,8 @@
 //! any length. A new format only needs special handling if servers would echo its values in a
 //! different encoding.
 
-use super::gather::{SecretCollector, is_sensitive_name};
+use super::gather::SecretCollector;
+use hyperverge_protocol::redaction::fields::names::may_be_secret;
 
 /// Minimum length of a value that is treated as a secret even though its field name doesn't look
 /// sensitive. Redacting shorter words, such as `user` or `true`, would make responses unreadable.
@@ -26,7 +27,7 @@ impl SecretCollector {
         );
         if self.add_json_documents(body).is_err() {
             for (name, value) in url::form_urlencoded::parse(body.as_bytes()) {
-                self.add_value(is_sensitive_name(&name), &value);
+                self.add_value(may_be_secret(&name), &value);
                 // The value may embed another format, such as JSON.
                 self.add_tokens(&value);
             }
@@ -56,7 +57,7 @@ impl SecretCollector {
             }
             serde_json::Value::Object(fields) => {
                 fields.iter().for_each(|(name, value)| {
-                    self.add_json(value, is_sensitive || is_sensitive_name(name))
+                    self.add_json(value, is_sensitive || may_be_secret(name))
                 });
             }
             _ => {}
@@ -68,8 +69,8 @@ impl SecretCollector {
     pub(super) fn add_key_value(&mut self, line: &str) {
         if let Some((name, value)) = line.split_once([':', '=']) {
             let value = value.trim();
-            self.add_value(is_sensitive_name(name), value);
-            self.add_value(is_sensitive_name(name), value.trim_matches(QUOTES));
+            self.add_value(may_be_secret(name), value);
+            self.add_value(may_be_secret(name), value.trim_matches(QUOTES));
         }
     }
 
@@ -106,15 +107,15 @@ impl SecretCollector {
             }
             let (tag, text) = tag.split_once('>').unwrap_or((tag, ""));
             let name = tag.split(|c: char| c.is_whitespace() || c == '/').next().unwrap_or(tag);
-            is_sensitive = is_sensitive_name(name);
+            is_sensitive = may_be_secret(name);
             self.add_value(is_sensitive, text.trim());
             self.add_value(is_sensitive, &unescape_xml(text.trim()));
             // After splitting on quotes, the odd-numbered pieces are attribute values.
             let mut attribute_name = "";
             for (index, piece) in tag.split(['"', '\'']).enumerate() {
                 if index % 2 == 1 {
-                    self.add_value(is_sensitive_name(attribute_name), piece);
-                    self.add_value(is_sensitive_name(attribute_name), &unescape_xml(piece));
+                    self.add_value(may_be_secret(attribute_name), piece);
+                    self.add_value(may_be_secret(attribute_name), &unescape_xml(piece));
                 }
                 let name = piece.trim_end().trim_end_matches('=');
                 attribute_name = name.split_whitespace().last().unwrap_or("");

@@ -8,30 +8,12 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, MonitorSpec, Step};
 use hyperverge_protocol::placeholders::expand_template;
 use hyperverge_protocol::probes::flow::FlowStep;
+use hyperverge_protocol::redaction::fields::keys::MIN_KEY_BYTES;
+use hyperverge_protocol::redaction::fields::names::may_be_secret;
+use hyperverge_protocol::redaction::fields::request;
 use hyperverge_protocol::redaction::is_non_sensitive_header;
 use url::Url;
 
-/// Lowercase substrings that mark a field name as sensitive.
-const SENSITIVE_KEYWORDS: [&str; 16] = [
-    "auth",
-    "code",
-    "cookie",
-    "credential",
-    "hash",
-    "jwt",
-    "key",
-    "login",
-    "otp",
-    "pass",
-    "pin",
-    "pw",
-    "secret",
-    "session",
-    "sig",
-    "token",
-];
-/// Minimum length for a URL path segment to be treated as a key, as in webhook URLs.
-const MIN_PATH_KEY_BYTES: usize = 16;
 /// Received values up to this size are also split into tokens. Longer values may be entire
 /// documents.
 const MAX_TOKENISED_BYTES: usize = 256;
@@ -66,6 +48,7 @@ pub(super) fn from_spec(spec: &MonitorSpec) -> Vec<Vec<u8>> {
                 // is only scanned line by line.
                 let _parse_result = collector.add_json_documents(text);
                 text.lines().for_each(|line| collector.add_line(line));
+                collector.add_encrypted_values(text);
             }
             Step::SendHex(digits) => collector.0.extend(hex::decode(digits).ok()),
             _ => {}
@@ -117,6 +100,14 @@ impl SecretCollector {
         self.0.push(text.as_bytes().to_vec());
     }
 
+    /// Adds the values that the control plane treats as secret, for text that is otherwise left
+    /// readable.
+    fn add_encrypted_values(&mut self, text: &str) {
+        for span in request::spans(text) {
+            self.add(text[span.range].trim_matches(['"', '\'']));
+        }
+    }
+
     fn add_credentials(&mut self, auth: &Auth) {
         match auth {
             Auth::Basic(login) | Auth::Digest(login) => {
@@ -142,7 +133,7 @@ impl SecretCollector {
         self.add(&STANDARD.encode(format!("{user}:{password}")));
     }
 
-    /// Adds a URL's credentials, query values and any path segments that look like keys.
+    /// Adds a URL's credentials, query values and any path segments that are long enough to be keys.
     fn add_url(&mut self, text: &str) {
         let Ok(url) = Url::parse(text) else { return };
         if !url.username().is_empty() {
@@ -160,7 +151,7 @@ impl SecretCollector {
         for (_, value) in url.query_pairs() {
             self.add(&value);
         }
-        let segments = url.path().split('/').filter(|part| part.len() >= MIN_PATH_KEY_BYTES);
+        let segments = url.path().split('/').filter(|part| part.len() >= MIN_KEY_BYTES);
         segments.for_each(|segment| {
             self.add(segment);
             self.add(&percent_decode(segment));
@@ -183,6 +174,7 @@ impl SecretCollector {
 
     fn add_header(&mut self, name: &str, value: &str) {
         if is_non_sensitive_header(name) {
+            self.add_encrypted_values(value);
             return;
         }
         self.add(value);
@@ -213,13 +205,13 @@ impl SecretCollector {
         // The line may be a header in a hand-written HTTP request.
         if let Some((name, value)) = line.split_once(':')
             && !name.contains(char::is_whitespace)
-            && is_sensitive_name(name)
+            && may_be_secret(name)
         {
             self.add_header(name, value.trim());
         }
 
         let words: Vec<&str> = line.split_whitespace().collect();
-        if words.len() == 1 || is_sensitive_name(line) {
+        if words.len() == 1 || may_be_secret(line) {
             words.iter().skip(1).for_each(|word| self.add(word));
             self.add(line.trim());
             self.add_tokens(line);
@@ -230,12 +222,6 @@ impl SecretCollector {
 
 fn percent_decode(text: &str) -> String {
     percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
-}
-
-/// Returns `true` if `name` suggests that its value is a secret.
-pub(super) fn is_sensitive_name(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    SENSITIVE_KEYWORDS.iter().any(|word| name.contains(word))
 }
 
 #[cfg(test)]
@@ -303,6 +289,9 @@ mod tests {
             (json!({"http": {"headers": {"cookie": "sid=\"hunter2\"; b=1"}}}), "hunter2"),
             (json!({"http": {"headers": {"x-auth": "user=a;key=hunt"}}}), "hunt"),
             (json!({"http": {"headers": {"x-signature": "t=123,v1=hunter2"}}}), "hunter2"),
+            (json!({"http": {"body": "cvv=1234"}}), "1234"),
+            (json!({"http": {"headers": {"referer": "https://a.test/?token=t0ken"}}}), "t0ken"),
+            (json!({"tcp": {"steps": [{"send": "USE k4Jq81LmZx7Pw2Rt\r\n"}]}}), "k4Jq81LmZx7Pw2Rt"),
             (json!({"tls": {"key": "-----BEGIN KEY-----\nMIIabc\n-----END KEY-----"}}), "MIIabc"),
         ] {
             let found_secrets = secrets_in(spec.clone());

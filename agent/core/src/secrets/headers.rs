@@ -6,7 +6,6 @@
 //! later search.
 
 use super::MASK;
-use super::gather::is_sensitive_name;
 use hyperverge_protocol::limits::MAX_DETAIL_TEXT_BYTES;
 use hyperverge_protocol::outcome::ResponseHeader;
 use hyperverge_protocol::redaction::fields::names;
@@ -53,7 +52,7 @@ fn is_cookie(name: &str) -> bool {
 }
 
 fn has_secret_name(name: &str) -> bool {
-    is_sensitive_name(name) && !SAFE_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+    names::may_be_secret(name) && !SAFE_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// Returns a prefix of the header's secret, for detecting it in other headers.
@@ -93,7 +92,7 @@ fn has_credentials(name: &str, value: &str) -> bool {
     let mut words = value.split([' ', ',', ';', '&', '{']);
     let is_secret = |word: &str| {
         let is_sensitive_pair =
-            word.split_once(['=', ':']).is_some_and(|(name, _)| is_sensitive_name(name));
+            word.split_once(['=', ':']).is_some_and(|(name, _)| names::may_be_secret(name));
         is_sensitive_pair || (word.contains("://") && word.contains('@'))
     };
     (!is_challenge && CREDENTIAL_MARKERS.iter().any(|part| value.contains(part)))

@@ -106,6 +106,19 @@ async fn invalid_pings_and_heartbeat_settings_are_rejected() {
 }
 
 #[tokio::test]
+async fn job_log_is_redacted_before_it_is_truncated() {
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
+    let (monitor, ping_path) = create_heartbeat_monitor(&app, &owner).await;
+    let secret = "pl4nted".repeat(600);
+    let log = format!("+ \u{1b}[1mPGPASSWORD\u{1b}[0m={secret}\npg_dump: connection refused");
+    assert_eq!(send_ping(&app, &format!("{ping_path}/1"), log).await, 200);
+
+    let job = app.get(&format!("{monitor}/heartbeat"), &owner).await.json();
+    assert_eq!(job["reports"][0]["log"], "+ PGPASSWORD=***\npg_dump: connection refused");
+}
+
+#[tokio::test]
 async fn ping_key_rotation_revokes_old_url_and_keeps_history() {
     on_both_databases(async |store| {
         let app = TestApp::with_store(store);
@@ -116,7 +129,7 @@ async fn ping_key_rotation_revokes_old_url_and_keeps_history() {
         let rotation = app.post(&rotate_path, &owner, Value::Null).await.assert_status(200).json();
         let job = app.get(&format!("{monitor}/heartbeat"), &owner).await.json();
         assert_eq!(job["url"], rotation["url"]);
-        assert_eq!(job["reports"][0]["log"], "+ curl /ping/__redacted__", "viewers read it");
+        assert_eq!(job["reports"][0]["log"], "+ curl /ping/***", "viewers read it");
 
         let (_, key) = rotation["url"].as_str().unwrap().split_once("/ping/").unwrap();
         assert_eq!(send_ping(&app, &old_ping_path, "").await, 404);

@@ -15,7 +15,6 @@ mod schedule;
 
 use crate::assignment::Slots;
 use crate::correlation::{MonitorRegion, RegionAssignment, RegionState, StateRow};
-use crate::secrets::MARKER;
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::format_utc;
 use crate::words::string_enum;
@@ -24,7 +23,7 @@ use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, MISSED, RAN_TOO_LONG};
-use hyperverge_protocol::redaction::Redactor;
+use hyperverge_protocol::redaction::{self, MASK, Redactor};
 use schedule::to_time_delta;
 use std::ops::Range;
 
@@ -42,10 +41,12 @@ pub const JOB_REGION_NAME: &str = "the job";
 /// that can't be drained would hide missed pings indefinitely.
 const MAX_SPOOL_WAIT: TimeDelta = TimeDelta::from_hours(1);
 
-/// Redacts the ping URL's key from a job's log. Scripts that trace their commands print the key,
-/// and logs are visible to viewers.
-pub fn redact_log(log: &str, key: &str) -> String {
-    Redactor::new([key], MARKER).redact(log, &[])
+/// Redacts the secrets in a job's log, which viewers can read. These include the ping URL's key,
+/// which scripts print when they trace their commands.
+pub fn redact_log(log: &str, ping_key: Option<&str>) -> String {
+    // A colour code between a name and its value would hide the secret from the search.
+    let log = strip_ansi_colours(log);
+    redaction::redact_log(&Redactor::new(ping_key, MASK).redact(&log, &[]))
 }
 
 /// Returns the end of a job's log, truncated to fit in a notification. The end usually shows why

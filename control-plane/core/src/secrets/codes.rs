@@ -5,24 +5,13 @@
 
 use super::span::Span;
 use super::{FieldFormat, names};
+use hyperverge_protocol::redaction::fields::keys::{MAX_CODE_BYTES, is_code_key};
 
 const PARAMETER: &str = "code";
 /// A name of the same length that is never sensitive.
 const ORDINARY_PARAMETER: &str = "item";
 /// The text that can precede a parameter, including in a URL inside another URL or inside JSON.
 const SEPARATORS: [&str; 7] = ["?", "&", ";", "#", "%3f", "%26", "\\u0026"];
-/// Minimum length of a key that contains lower-case letters.
-const MIN_KEY_BYTES: usize = 12;
-/// Minimum length of any other key. Tracking and serial numbers are shorter.
-const MIN_UPPER_CASE_KEY_BYTES: usize = 20;
-/// Maximum length of an ordinary code.
-const MAX_CODE_BYTES: usize = 31;
-/// Maximum number of joins between words and numbers, as in `BlackFridaySale2027`.
-const MAX_JOINS: usize = 3;
-/// Minimum length of a capitalised word, such as `Pro` in `iPhone15ProMax`.
-const MIN_WORD_BYTES: usize = 3;
-/// Maximum number of consecutive consonants in a typical word.
-const MAX_CONSONANTS_IN_WORD: usize = 3;
 
 /// Returns the spans of the secrets in a monitor's field, which exclude ordinary codes.
 pub(super) fn request_secret_spans(format: FieldFormat, text: &str) -> Vec<Span> {
@@ -32,7 +21,7 @@ pub(super) fn request_secret_spans(format: FieldFormat, text: &str) -> Vec<Span>
         let end = start + PARAMETER.len();
         let is_parameter = start == 0
             || SEPARATORS.iter().any(|separator| lowercase[..start].ends_with(separator));
-        if is_parameter && assigned_value(&text[end..]).is_some_and(|value| !is_key(&value)) {
+        if is_parameter && assigned_value(&text[end..]).is_some_and(|value| !is_code_key(&value)) {
             renamed.replace_range(start..end, ORDINARY_PARAMETER);
         }
     }
@@ -46,45 +35,6 @@ fn assigned_value(text: &str) -> Option<String> {
     let encoded: String = text.chars().take_while(is_value_char).take(max_chars).collect();
     let separator = if text.starts_with('%') { "%26" } else { "\\u0026" };
     names::percent_decoded(encoded.split(separator).next()?).strip_prefix('=').map(str::to_owned)
-}
-
-fn is_key(value: &str) -> bool {
-    let has_lowercase = value.contains(char::is_lowercase);
-    let is_mixed_case = has_lowercase && value.contains(char::is_uppercase);
-    if value.contains(',') && !is_mixed_case {
-        return value.split(',').any(is_key);
-    }
-
-    let is_word_ending =
-        |text: &str| text.bytes().take_while(u8::is_ascii_lowercase).count() >= MIN_WORD_BYTES - 1;
-    let has_random_case =
-        is_mixed_case && !value.split(char::is_uppercase).skip(1).all(is_word_ending);
-    let is_join = |pair: &&[u8]| {
-        pair.iter().all(u8::is_ascii_alphanumeric)
-            && (pair[0].is_ascii_digit() != pair[1].is_ascii_digit()
-                || (has_random_case && pair[1].is_ascii_uppercase()))
-    };
-    let joins = value.as_bytes().windows(2).filter(is_join).count();
-    let is_random = joins + consonant_joins(value) > MAX_JOINS;
-    let is_hex =
-        value.chars().all(|c| c.is_ascii_hexdigit()) && value.contains(char::is_alphabetic);
-    let min_bytes = if has_lowercase { MIN_KEY_BYTES } else { MIN_UPPER_CASE_KEY_BYTES };
-
-    value.len() > MAX_CODE_BYTES
-        || value.ends_with('=')
-        || (value.len() >= min_bytes && (is_random || is_hex || names::is_secret(value)))
-}
-
-/// Counts the lower-case consonant sequences that rarely occur within a word, such as `ckfr` or `qs`.
-fn consonant_joins(value: &str) -> usize {
-    let is_rare_pair =
-        |pair: &&[u8]| pair[0] != pair[1] && pair.iter().any(|c| b"jqxz".contains(c));
-    let runs = value.as_bytes().split(|c| !c.is_ascii_lowercase() || b"aeiouy".contains(c));
-    runs.map(|run| {
-        run.len().saturating_sub(MAX_CONSONANTS_IN_WORD)
-            + run.windows(2).filter(is_rare_pair).count()
-    })
-    .sum()
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Redacts the send/expect steps of TCP monitors, treating everything sent after a login starts as
 //! secret.
 
+use super::MARKER;
 use super::placeholders::has_only_secret_references;
 use super::span::{PathHash, Span, redact_spans};
-use super::{MARKER, json, text};
 use hyperverge_protocol::monitor::Step;
+use hyperverge_protocol::redaction::fields::request;
 
 /// Commands that start a login, and names of fields that contain credentials.
 const LOGIN_KEYWORDS: [&str; 19] = [
@@ -100,7 +101,7 @@ fn secret_spans(text: &str, login_started: &mut bool) -> Vec<Span> {
     *login_started |= start.is_some();
 
     let end = text.trim_end().len();
-    let mut spans = json::spans(text).unwrap_or_else(|| text::spans(text, 0, false));
+    let mut spans = request::document_spans(text);
     if let Some(start) = start.filter(|start| *start < end) {
         spans.retain(|span| span.range.end <= start);
         spans.push(Span::new(start..end, PathHash::ROOT));

@@ -2,13 +2,14 @@
 //! submitted.
 //!
 //! Secrets are `http.auth`, `login.password`, `tls.key`, the password in `http.proxy`, the values
-//! of headers, body fields and parameters with sensitive [`names`], and anything that a `tcp`
-//! dialogue sends after a login prompt.
+//! of headers, body fields and parameters with sensitive [`names`], values in URLs, headers and
+//! bodies that look like keys, and anything that a `tcp` dialogue sends after a login prompt.
 //!
 //! Users see [`MARKER`] in place of each secret, and submit the marker to leave the secret
 //! unchanged. A stored secret is only restored if its [`destination`] is the same. References to
 //! [`named`] secrets are not redacted.
 
+mod audited;
 mod codes;
 mod destination;
 mod dialogue;
@@ -17,13 +18,14 @@ mod placeholders;
 mod places;
 pub mod source;
 
+pub use audited::redact_audited_changes;
 pub use hyperverge_protocol::legacy::redact_cut_message;
 use hyperverge_protocol::limits::MAX_REQUEST_BODY_BYTES;
-use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::monitor::{Auth, MonitorSpec, Step};
 use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::problem::FieldProblem;
 pub use hyperverge_protocol::redaction::fields::MARKER;
-use hyperverge_protocol::redaction::fields::{json, names, pairs, span, text};
+use hyperverge_protocol::redaction::fields::{json, names, pairs, span};
 pub(crate) use names::percent_decoded;
 use placeholders::KnownPlaceholders;
 pub use places::FieldFormat;
@@ -54,7 +56,7 @@ fn redact_with(
 }
 
 /// Replaces each secret in a flow's steps with the redaction marker.
-pub fn redact_steps(steps: &mut [FlowStep]) {
+fn redact_steps(steps: &mut [FlowStep]) {
     let placeholders = KnownPlaceholders::new(steps);
     places::visit_steps(steps, |_, format, text| *text = placeholders.redact(format, text));
 }
@@ -62,6 +64,31 @@ pub fn redact_steps(steps: &mut [FlowStep]) {
 /// Redacts the secrets in a target URL, so that it can be shown in messages.
 pub fn redact_target(target: &str) -> String {
     redact_spans(target, &codes::request_secret_spans(FieldFormat::Url, target))
+}
+
+/// Returns the paths of the fields that contain a credential, rather than a reference to a named
+/// secret.
+pub fn inline_credential_fields(spec: &MonitorSpec) -> Vec<String> {
+    let mut spec = spec.clone();
+    spec.move_url_credentials();
+
+    // A username is only a credential if there is no password.
+    let step_auths = spec.flow.steps.iter_mut().map(|step| &mut step.auth);
+    for auth in step_auths.chain([&mut spec.http.auth]) {
+        if let Some(Auth::Basic(login) | Auth::Digest(login)) = auth
+            && !login.password.is_empty()
+        {
+            login.username.clear();
+        }
+    }
+
+    // A dialogue that logs in with a named secret can go on to send ordinary commands.
+    let has_reference =
+        |step: &Step| matches!(step, Step::Send(text) if named::referenced_names(text).count() > 0);
+    let mut redacted_spec = redact(&spec);
+    redacted_spec.tcp.steps =
+        spec.tcp.steps.split_inclusive(has_reference).flat_map(dialogue::redact).collect();
+    fields_with_marker(&redacted_spec)
 }
 
 /// Replaces the redaction markers in `new_spec` with the secrets from `stored_spec`.

@@ -4,29 +4,26 @@
 
 use super::placeholders::{has_only_placeholders, has_only_secret_references};
 use super::span::{PathHash, Span, redact_spans};
-use super::{MARKER, json, named, names, pairs};
+use super::{json, named, names, pairs};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::probes::flow::FlowStep;
-use hyperverge_protocol::redaction::fields;
+use hyperverge_protocol::redaction::fields::{keys, request};
 use serde_json::{Map, Value};
-
-/// Minimum length of a URL path segment that is treated as a possible key.
-pub(super) const MIN_PATH_KEY_BYTES: usize = 16;
 
 /// The format of a field, which determines the parts that are secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FieldFormat {
     /// The entire value is secret.
     Secret,
-    /// A URL in which the values of parameters with sensitive names are secret.
+    /// A URL in which keys, and the values of parameters with sensitive names, are secret.
     Url,
-    /// Like `Url`, but path segments that look like keys are also secret.
+    /// Like `Url`, but long, readable path segments can be secret too.
     WebhookUrl,
     /// A URL in which everything after the host is secret.
     SecretPathUrl,
     /// A proxy URL in which the password is secret.
     ProxyUrl,
-    /// Text in any syntax, in which values with sensitive names are secret.
+    /// Text in any syntax, in which keys and values with sensitive names are secret.
     Text,
 }
 
@@ -58,6 +55,7 @@ pub(super) fn visit_sensitive_fields(
     for (field, format, text) in [
         ("http.body", FieldFormat::Text, &mut spec.http.body),
         ("http.proxy", FieldFormat::ProxyUrl, &mut spec.http.proxy),
+        ("http.redirects_within", FieldFormat::Url, &mut spec.http.redirects_within),
         ("dns.server", FieldFormat::Url, &mut spec.dns.server),
         ("tls.key", FieldFormat::Secret, &mut spec.tls.key),
         ("login.password", FieldFormat::Secret, &mut spec.login.password),
@@ -193,13 +191,11 @@ impl FieldFormat {
         match self {
             Self::Secret if text.is_empty() => Vec::new(),
             Self::Secret => vec![Span::new(0..text.len(), PathHash::ROOT)],
-            Self::Url => url_secret_spans(text, |_| false),
-            Self::WebhookUrl => {
-                url_secret_spans(text, |segment| segment == MARKER || looks_like_key(segment))
-            }
+            Self::Url => request::url_spans(text, keys::is_key),
+            Self::WebhookUrl => request::url_spans(text, keys::is_webhook_key),
             Self::SecretPathUrl => span_after_host(text).into_iter().collect(),
             Self::ProxyUrl => proxy_password_span(text).into_iter().collect(),
-            Self::Text => fields::spans(text),
+            Self::Text => request::spans(text),
         }
     }
 
@@ -210,52 +206,10 @@ impl FieldFormat {
     }
 }
 
-fn url_secret_spans(text: &str, is_key: impl Fn(&str) -> bool) -> Vec<Span> {
-    let path_end = text.find(['?', '#']).unwrap_or(text.len());
-    let mut spans = Vec::new();
-    let host_start = text.find("://").map_or(0, |index| index + 3).min(path_end);
-    let mut offset =
-        text[host_start..path_end].find('/').map_or(path_end, |slash| host_start + slash);
-
-    // Identify an API key by the URL path that precedes it, because that path determines who owns
-    // the key.
-    let mut location = PathHash::ROOT.child("path");
-    for segment in text[offset..path_end].split_inclusive(['/', ';']) {
-        let name = segment.trim_end_matches(['/', ';']);
-        if let Some((name, value)) = name.split_once('=').filter(|(name, _)| names::is_secret(name))
-        {
-            let start = offset + name.len() + 1;
-            spans.push(Span::new(start..start + value.len(), location.child(name)));
-        } else if is_key(name) {
-            spans.push(Span::new(offset..offset + name.len(), location));
-        } else {
-            location = location.child(name);
-        }
-        offset += segment.len();
-    }
-    spans.retain(|span| !span.range.is_empty());
-
-    if path_end < text.len() {
-        spans.extend(pairs::spans(
-            &text[path_end + 1..],
-            path_end + 1,
-            PathHash::ROOT.child("query"),
-        ));
-    }
-    spans
-}
-
 fn span_after_host(url: &str) -> Option<Span> {
     let host_start = url.find("://")? + 3;
     let start = host_start + url[host_start..].find(['/', '?', '#'])? + 1;
     (start < url.len()).then(|| Span::new(start..url.len(), PathHash::ROOT))
-}
-
-fn looks_like_key(segment: &str) -> bool {
-    let contains_any = |predicate: fn(&u8) -> bool| segment.as_bytes().iter().any(predicate);
-    let is_mixed_case =
-        contains_any(u8::is_ascii_uppercase) && contains_any(u8::is_ascii_lowercase);
-    segment.len() >= MIN_PATH_KEY_BYTES && (contains_any(u8::is_ascii_digit) || is_mixed_case)
 }
 
 fn proxy_password_span(proxy: &str) -> Option<Span> {

@@ -305,3 +305,46 @@ fn placeholder_with_sensitive_name_is_not_redacted() {
     let older_export = flow(r#"{"key":"__redacted__"}"#);
     assert_eq!(restore(older_export, Some(&stored_spec)), Ok(stored_spec));
 }
+
+const KEY: &str = "k4Jq81LmZx7Pw2Rt9Vy5";
+
+#[test]
+fn keys_without_sensitive_names_are_redacted_and_restored() {
+    let url = format!("https://a.test/v3/{KEY}/?q=London&id={KEY}");
+    let headers = json!({"X-Licence": KEY});
+    let body = json!({"licence": KEY, "hooks": [{"url": url, "password": "a"}]}).to_string();
+    let step = json!({"name": "a", "path": format!("/{KEY}"), "url": url, "headers": headers, "body": body});
+    let stored_spec = spec_with(json!({
+        "target": url,
+        "http": {
+            "headers": headers, "body": body, "redirects_within": url,
+            "graphql": {"query": "{ a }", "variables": {"licence": KEY}},
+        },
+        "flow": {"steps": [step]},
+        "dns": {"server": url},
+        "grpc": {"metadata": headers},
+        "websocket": {"headers": headers, "send": body},
+        "tcp": {"steps": [{"send": format!("USE {KEY}\r\n")}]},
+    }));
+
+    let redacted_spec = redact(&stored_spec);
+    assert!(!json!(redacted_spec).to_string().contains(KEY), "{redacted_spec:?}");
+    assert_eq!(redact(&redacted_spec), redacted_spec);
+    assert_eq!(restore(redacted_spec.clone(), Some(&stored_spec)), Ok(stored_spec.clone()));
+
+    let edit = |mut spec: MonitorSpec| {
+        spec.target = spec.target.replace("v3", "v4").replace("/?q=London", "/up?q=Paris");
+        spec.http.body = spec.http.body.map(|body| body.replacen('{', r#"{"new": 1, "#, 1));
+        spec
+    };
+    assert_eq!(restore(edit(redacted_spec), Some(&stored_spec)), Ok(edit(stored_spec)));
+}
+
+#[test]
+fn path_key_cannot_move_to_another_host_or_place() {
+    let stored_spec = spec_with(json!({"target": format!("https://a.test/users/{KEY}")}));
+    for target in ["https://b.test/users/", "https://a.test/orders/", "https://a.test/users/?q="] {
+        let edited_spec = spec_with(json!({"target": format!("{target}{MARKER}")}));
+        assert!(restore(edited_spec, Some(&stored_spec)).is_err(), "{target}");
+    }
+}

@@ -162,7 +162,7 @@ components:
   securitySchemes:
     jwt: { type: http, scheme: Bearer }
     header: { type: apiKey, in: header, name: X-Api-Key }
-    query: { type: apiKey, in: query, name: appid }
+    query: { type: apiKey, in: query, name: licence }
     cookie: { type: apiKey, in: cookie, name: sid }
     person: { type: oauth2, flows: { implicit: {} } }
     machine: { type: oauth2, flows: { clientCredentials: { tokenUrl: /token } } }
@@ -185,7 +185,7 @@ paths:
     assert_eq!(field_values(&imported, "/http"), parse_yaml(expected));
     assert_eq!(
         field_values(&imported, "/target")[0],
-        "https://a.example/a?appid=${API_A_QUERY_KEY|query}"
+        "https://a.example/a?licence=${API_A_QUERY_KEY|query}"
     );
     let reported_entries: Vec<String> =
         imported.omissions().into_iter().map(|(entry_name, _)| entry_name).collect();

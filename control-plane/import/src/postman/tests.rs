@@ -95,7 +95,7 @@ fn visible_query_key_pauses_the_monitor() {
     let items = r#"
 item:
   - { name: b, request: { url: "{{base}}", auth: { type: apikey, apikey: { key: k, value: a, in: query } } } }
-  - { name: c, request: "{{base}}?appid={{pin}}" }
+  - { name: c, request: "{{base}}?licence={{pin}}" }
   - { name: d, request: "{{base}}?key={{pin}}" }
 "#;
     let imported = import_collection(items, &Options::default());

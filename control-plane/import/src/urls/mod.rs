@@ -20,7 +20,7 @@ mod tests;
 use crate::draft::{Draft, DurationValue};
 use crate::imported::{ImportOutput, display_title};
 use crate::lenient;
-use crate::name::{make_unique, slugify, to_kebab_case, with_hash_suffix};
+use crate::name::{make_unique, slugify, slugify_address, to_kebab_case, with_hash_suffix};
 use anyhow::Result;
 use header::{Column, Dialect, Header, normalise};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -108,8 +108,8 @@ fn former_names(row: &Row, spec: &MonitorSpec) -> Vec<String> {
 
 fn name_from_target(target: &str) -> String {
     let url = target::parse_address(target).filter(|_| target.contains("://"));
-    let Some(url) = url else { return slugify(target) };
-    let name = slugify(&format!("{} {}", url.host_str().unwrap_or_default(), url.path()));
+    let Some(url) = url else { return slugify_address(target) };
+    let name = slugify_address(&format!("{}{}", url.host_str().unwrap_or_default(), url.path()));
     // Hash the URL into the name, so that the name stays stable if a line with a different query is
     // added.
     if url.query().is_some() { with_hash_suffix(&name, target) } else { name }
@@ -118,7 +118,7 @@ fn name_from_target(target: &str) -> String {
 fn convert_row(row: &Row, header: &Header) -> Result<Draft, String> {
     let mut draft = target::create_draft(row, header.dialect)?;
     let name = row.get(Column::Name);
-    draft.spec.name = name.map_or_else(|| name_from_target(&draft.spec.target), slugify);
+    draft.spec.name = name.map_or_else(|| name_from_target(&draft.spec.target), slugify_address);
     draft.spec.title = name.and_then(display_title);
 
     let read_duration = |column, noun: &str| {

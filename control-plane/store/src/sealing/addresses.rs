@@ -6,14 +6,18 @@ use crate::{Row, StoreError, Tx, channels, heartbeats, status_subscribers};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::heartbeat::redact_log;
 
+/// Encrypts the secrets that are visible in channel configurations. An existing encrypted copy is
+/// already complete, so it is kept.
 pub(super) async fn encrypt_channels(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     const SELECT: &str = "SELECT * FROM channels";
     let mut changed_rows = 0;
     for row in tx.fetch_all(SELECT, params![]).await? {
-        let mut channel = channels::channel_from_row(&row)?;
-        (channel.config, channel.sealed_config) =
+        let Some(mut channel) = row.read_or_report(channels::channel_from_row) else { continue };
+        let (redacted, encrypted) =
             encrypt_config(keys, channel.organisation_id, channel.id, &channel.config)?;
-        if channel.sealed_config.is_some() {
+        if redacted != channel.config {
+            channel.config = redacted;
+            channel.sealed_config = channel.sealed_config.or(encrypted);
             let revision = channel.revision;
             changed_rows += u64::from(channels::update(tx, &channel, revision).await?);
         }
@@ -34,7 +38,7 @@ pub(super) async fn encrypt_ping_keys(tx: &mut Tx, keys: &Keys) -> Result<u64, S
         let key: String = row.get("key_hash")?;
         heartbeats::set_key(tx, keys, job, &key).await?;
         for report in heartbeats::list_reports(tx, job.0, job.1).await? {
-            let log = redact_log(&report.log, &key);
+            let log = redact_log(&report.log, Some(&key));
             if log != report.log {
                 tx.execute(UPDATE_LOG, params![job.0, job.1, report.id, log]).await?;
             }

@@ -1,12 +1,12 @@
-//! Removes copies of secrets from notifications, incidents and the audit log.
+//! Removes copies of secrets from notifications, incidents, job logs and the audit log.
 
 use super::BATCH_SIZE;
 use super::results::RedactFn;
 use crate::params;
 use crate::{StoreError, Tx};
+use hyperverge_control_core::heartbeat::redact_log;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::secrets::{redact_steps, redact_target};
-use hyperverge_protocol::probes::flow::FlowStep;
+use hyperverge_control_core::secrets::{redact_audited_changes, redact_target};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -43,32 +43,31 @@ macro_rules! message_column {
     };
 }
 
-/// Redacts the target URLs in stored notifications, which may contain secrets.
-pub(super) async fn redact_notice_targets(tx: &mut Tx) -> Result<u64, StoreError> {
+/// Redacts the target URLs and job logs in stored notifications.
+pub(super) async fn redact_notices(tx: &mut Tx) -> Result<u64, StoreError> {
     let redact = |notice: &mut Value| {
         if let Some(Value::String(target)) = notice.get_mut("target") {
             *target = redact_target(target);
         }
-    };
-    redact_column(tx, text_column!("deliveries", "id", "notice", "%://%=%"), |text| {
-        transform_json(text, redact)
-    })
-    .await
-}
-
-/// Redacts the old and new flow steps recorded in audit log entries.
-pub(super) async fn redact_audit_log(tx: &mut Tx) -> Result<u64, StoreError> {
-    let redact = |changes: &mut Value| {
-        let versions = changes.get_mut("flow.steps").and_then(Value::as_array_mut);
-        for version in versions.into_iter().flatten() {
-            if let Ok(mut steps) = serde_json::from_value::<Vec<FlowStep>>(version.clone()) {
-                redact_steps(&mut steps);
-                *version = serde_json::to_value(steps).unwrap_or_default();
-            }
+        if let Some(Value::String(output)) = notice.get_mut("output") {
+            *output = redact_log(output, None);
         }
     };
-    let column = text_column!("audit_log", "id", "changes", "%flow.steps%{{%");
+    let column = text_column!("deliveries", "id", "notice", "%\"target\":\"%", "%\"output\":\"%");
     redact_column(tx, column, |text| transform_json(text, redact)).await
+}
+
+/// Redacts the monitor and channel settings recorded in audit log entries.
+pub(super) async fn redact_audit_log(tx: &mut Tx) -> Result<u64, StoreError> {
+    let redact =
+        |changes: &mut Value| changes.as_object_mut().into_iter().for_each(redact_audited_changes);
+    let column = text_column!("audit_log", "id", "changes", "{%");
+    redact_column(tx, column, |text| transform_json(text, redact)).await
+}
+
+pub(super) async fn redact_job_logs(tx: &mut Tx) -> Result<u64, StoreError> {
+    let redact = |log: &str| Some(redact_log(log, None)).filter(|redacted| redacted != log);
+    redact_column(tx, text_column!("heartbeat_reports", "monitor_id", "log", "_%"), redact).await
 }
 
 /// Redacts the result messages quoted in region states, incidents and notifications.

@@ -11,12 +11,14 @@
 //! | `copies` | Copies in notifications, incidents and the audit log |
 //! | `results` | Result messages and body samples |
 //! | `responses` | Result messages and body samples of all series, in the background |
+//! | `unnamed_keys` | Keys in URLs, headers and bodies, and job logs, during a rolling upgrade |
 
 mod addresses;
 mod copies;
 mod monitors;
 mod responses;
 mod results;
+mod unnamed_keys;
 
 pub use responses::RedactionStep;
 
@@ -25,6 +27,7 @@ use crate::params;
 use crate::sqlite::request_vacuum;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::secrets::redact_cut_message;
+use monitors::RedactionSource;
 
 /// Number of rows read per query.
 const BATCH_SIZE: i64 = 500;
@@ -32,12 +35,18 @@ const BATCH_SIZE: i64 = 500;
 /// Returns `true` if rows may still contain plain-text secrets, which a vacuum would keep.
 pub async fn has_pending_tasks(store: &Store) -> Result<bool, StoreError> {
     const SQL: &str =
-        "SELECT name FROM upkeep WHERE name IN ('seal_secrets', 'clean_secrets', 'redact_answers')";
+        "SELECT name FROM upkeep WHERE name IN ('seal_secrets', 'clean_secrets', 'redact_answers')
+            OR (name = 'seal_unnamed_keys' AND position = 0)";
     Ok(!store.read().await?.fetch_all(SQL, params![]).await?.is_empty())
 }
 
 /// Runs any pending encryption and redaction tasks, and returns the number of rows changed.
 pub async fn migrate_plaintext_secrets(store: &Store, keys: &Keys) -> Result<u64, StoreError> {
+    Ok(run_exclusive_tasks(store, keys).await? + unnamed_keys::migrate(store, keys).await?)
+}
+
+/// Runs the tasks for releases that can't share a database with this one.
+async fn run_exclusive_tasks(store: &Store, keys: &Keys) -> Result<u64, StoreError> {
     const SELECT_TASKS: &str = "SELECT name FROM upkeep
         WHERE name IN ('seal_secrets', 'clean_secrets', 'rewrite_audit_log')";
     const CLAIM_TASKS: &str = "DELETE FROM upkeep
@@ -98,7 +107,7 @@ macro_rules! rewrite_tables_sql {
 /// Encrypts or redacts the secrets that only version 0.1.0 stored in plain text.
 async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let changed_rows = addresses::encrypt_channels(tx, keys).await?
-        + copies::redact_notice_targets(tx).await?
+        + copies::redact_notices(tx).await?
         + monitors::encrypt_assignment_sets(tx, keys).await?;
     rewrite_if_changed(
         tx,
@@ -111,8 +120,7 @@ async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
 /// Encrypts or redacts the secrets that releases after 0.1.0 also stored in plain text. This is
 /// idempotent.
 async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let changed_specs = monitors::encrypt_current_specs(tx, keys).await?
-        + monitors::encrypt_revisions(tx, keys).await?;
+    let changed_specs = monitors::encrypt_specs(tx, keys, RedactionSource::Decrypted).await?;
     let audit_entries = copies::redact_audit_log(tx).await?;
     let changed_ping_keys = addresses::encrypt_ping_keys(tx, keys).await?;
     let subscribers = addresses::encrypt_subscribers(tx, keys).await?;

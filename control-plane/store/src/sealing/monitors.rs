@@ -8,11 +8,35 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    const SELECT: &str = "SELECT organisation_id, id, open_spec, sealed_spec FROM monitors
+/// The form of a specification from which its new redacted form is built.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RedactionSource {
+    /// The redacted form, so that whatever is hidden stays hidden.
+    Stored,
+    /// The full form, which also replaces the markers that an older release wrote.
+    Decrypted,
+}
+
+/// Encrypts the secrets in monitors and their revisions, and returns the number of rows changed.
+pub(super) async fn encrypt_specs(
+    tx: &mut Tx,
+    keys: &Keys,
+    source: RedactionSource,
+) -> Result<u64, StoreError> {
+    Ok(encrypt_current_specs(tx, keys, source).await? + encrypt_revisions(tx, keys, source).await?)
+}
+
+async fn encrypt_current_specs(
+    tx: &mut Tx,
+    keys: &Keys,
+    source: RedactionSource,
+) -> Result<u64, StoreError> {
+    const SELECT: &str =
+        "SELECT organisation_id, id, revision, open_spec, sealed_spec FROM monitors
         WHERE (organisation_id, id) > ($1, $2) ORDER BY organisation_id, id LIMIT $3";
-    const UPDATE: &str = "UPDATE monitors SET open_spec = $3, sealed_spec = $4
-        WHERE organisation_id = $1 AND id = $2";
+    // Another replica may have edited the monitor since it was read.
+    const UPDATE: &str = "UPDATE monitors SET open_spec = $4, sealed_spec = $5
+        WHERE organisation_id = $1 AND id = $2 AND revision = $3";
 
     let mut cursor = (OrganisationId::nil(), MonitorId::nil());
     let mut changed_rows = 0;
@@ -20,10 +44,12 @@ pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u6
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("id")?);
-            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)?
+            if let Some((redacted, encrypted)) =
+                redact_and_encrypt(keys, cursor.0, cursor.1, row, source)?
             {
-                changed_rows +=
-                    tx.execute(UPDATE, params![cursor.0, cursor.1, redacted, encrypted]).await?;
+                let revision: i64 = row.get("revision")?;
+                let values = params![cursor.0, cursor.1, revision, redacted, encrypted];
+                changed_rows += tx.execute(UPDATE, values).await?;
             }
         }
         if rows.is_empty() {
@@ -34,7 +60,11 @@ pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u6
 
 /// Encrypts the secrets of monitor revisions that are current or still assigned to an agent.
 /// Deletes the secrets of all other revisions.
-pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+async fn encrypt_revisions(
+    tx: &mut Tx,
+    keys: &Keys,
+    source: RedactionSource,
+) -> Result<u64, StoreError> {
     const SELECT: &str = "SELECT organisation_id, monitor_id, revision, open_spec, sealed_spec
         FROM monitor_revisions WHERE (organisation_id, monitor_id, revision) > ($1, $2, $3)
         ORDER BY organisation_id, monitor_id, revision LIMIT $4";
@@ -57,7 +87,8 @@ pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, S
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, cursor.2, BATCH_SIZE]).await?;
         for row in &rows {
             cursor = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
-            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)?
+            if let Some((redacted, encrypted)) =
+                redact_and_encrypt(keys, cursor.0, cursor.1, row, source)?
             {
                 let values = params![cursor.0, cursor.1, cursor.2, redacted, encrypted];
                 changed_rows += tx.execute(UPDATE, values).await?;
@@ -78,18 +109,21 @@ fn redact_and_encrypt(
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     row: &Row,
+    source: RedactionSource,
 ) -> Result<Option<(String, Vec<u8>)>, StoreError> {
     let Some(spec) = row.read_or_report(specs::redacted_from_row) else { return Ok(None) };
     let stored_json: String = row.get("open_spec")?;
     let encrypted: Option<Vec<u8>> = row.get("sealed_spec")?;
-    let full_json =
-        specs::decrypt(keys, organisation_id, monitor_id, &stored_json, encrypted.as_deref()).ok();
-    let full_spec: Option<MonitorSpec> =
-        full_json.and_then(|json| serde_json::from_str(&json).ok());
 
     // Don't build the redacted copy from a decrypted specification that uses named secrets. Their
     // values could leak through fields that redaction doesn't cover.
-    let full_spec = full_spec.filter(|_| secrets::named::monitor_references(&spec).is_empty());
+    let mut full_spec: Option<MonitorSpec> = None;
+    if source == RedactionSource::Decrypted && secrets::named::monitor_references(&spec).is_empty()
+    {
+        let full_json =
+            specs::decrypt(keys, organisation_id, monitor_id, &stored_json, encrypted.as_deref());
+        full_spec = full_json.ok().and_then(|json| serde_json::from_str(&json).ok());
+    }
     let redacted_spec = secrets::redact(full_spec.as_ref().unwrap_or(&spec));
     if redacted_spec == spec {
         return Ok(None);

@@ -1,5 +1,4 @@
-//! Tests that upgrading removes secrets that were stored in plain text by the product's second
-//! release.
+//! Tests that upgrading removes secrets that were stored in plain text by older releases.
 
 use crate::at;
 use crate::fleet::{TestFleet, create_test_fleet};
@@ -12,7 +11,7 @@ use hyperverge_control_core::series::{DaySegment, StoredCheck};
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::segments::{self, PackedDay};
 use hyperverge_control_store::{
-    Tx, heartbeats, monitors, params, sealing, series, status_subscribers,
+    Tx, assignments, heartbeats, monitors, params, sealing, series, status_subscribers,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::on_both_databases;
@@ -202,6 +201,64 @@ async fn background_redaction_removes_secrets_from_responses() {
             row.get("sample").unwrap(),
         ] {
             assert_eq!(sample.unwrap(), br#"{"token":"***"}"#);
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn upgrade_hides_unnamed_keys_and_keeps_them_usable() {
+    const SCHEDULE_TASK: &str = "INSERT INTO upkeep VALUES ('seal_unnamed_keys', 0)";
+    const EXPIRE_TASK: &str = "UPDATE upkeep SET position = 1 WHERE name = 'seal_unnamed_keys'";
+    on_both_databases(async |store| {
+        let keys = random_keys();
+        let organisation = create_test_fleet(&store, 1).await.organisation_id;
+        sealing::migrate_plaintext_secrets(&store, &keys).await.unwrap();
+
+        let id: MonitorId = clock::new_id();
+        let url = "https://example.com/v3/pl4nted1LmZx7Pw2Rt9Vy5";
+        let spec = MonitorSpec::http("a", url);
+        let audited_changes = json!({ "target": [null, url], "http.body": [url, null] });
+        let notice = json!({ "target": url, "output": "password=pl4nted" });
+        let mut tx = store.begin().await.unwrap();
+        monitors::insert(&mut tx, &keys, organisation, id, &spec, at(1)).await.unwrap();
+        monitors::replace(&mut tx, &keys, organisation, id, 2, &spec, at(2)).await.unwrap();
+        for (sql, text) in [
+            (INSERT_AUDIT_ENTRY, audited_changes.to_string()),
+            (INSERT_DELIVERY, notice.to_string()),
+            (INSERT_JOB_LOG, format!("+ curl {url}")),
+        ] {
+            tx.execute(sql, params![organisation, id, text]).await.unwrap();
+        }
+        tx.execute(SCHEDULE_TASK, params![]).await.unwrap();
+        tx.commit().await.unwrap();
+
+        // A 0.6.0 replica can save the monitor again after the first start.
+        for is_last_run in [false, true] {
+            let mut tx = store.begin().await.unwrap();
+            for sql in [
+                "UPDATE monitors SET open_spec = $1, sealed_spec = NULL",
+                "UPDATE monitor_revisions SET open_spec = $1, sealed_spec = NULL",
+            ] {
+                tx.execute(sql, params![json!(spec).to_string()]).await.unwrap();
+            }
+            if is_last_run {
+                tx.execute(EXPIRE_TASK, params![]).await.unwrap();
+            }
+            tx.commit().await.unwrap();
+
+            sealing::migrate_plaintext_secrets(&store, &keys).await.unwrap();
+            let mut tx = store.read().await.unwrap();
+            let rows = tx.fetch_all(SELECT_SENSITIVE_COLUMNS, params![]).await.unwrap();
+            let texts: Vec<String> = rows.iter().map(|row| row.get("text").unwrap()).collect();
+            assert!(texts.len() == 6 && !texts.concat().contains("pl4nted"), "{texts:?}");
+
+            let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
+            assert_eq!(monitor.decrypt_spec(&keys, organisation).unwrap(), spec);
+            let planned = assignments::load_monitors(&mut tx, organisation, vec![id]).await;
+            assert!(planned.unwrap()[0].decrypt_spec(&keys, organisation).unwrap().contains(url));
+            let task = "SELECT name FROM upkeep WHERE name = 'seal_unnamed_keys'";
+            assert_eq!(tx.fetch_all(task, params![]).await.unwrap().is_empty(), is_last_run);
         }
     })
     .await;

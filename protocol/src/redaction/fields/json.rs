@@ -8,6 +8,11 @@ use std::ops::Range;
 /// Returns the spans of the secrets in `text`, or `None` if it is not a sequence of one or more
 /// JSON documents.
 pub fn spans(text: &str) -> Option<Vec<Span>> {
+    spans_with(text, |string| text::spans(string, 0, true))
+}
+
+/// Like [`spans`], but uses `string_spans` to search the escaped contents of each string.
+pub(super) fn spans_with(text: &str, string_spans: fn(&str) -> Vec<Span>) -> Option<Vec<Span>> {
     if !text.trim_start().starts_with(['{', '[', '"']) {
         return None;
     }
@@ -19,7 +24,7 @@ pub fn spans(text: &str) -> Option<Vec<Span>> {
         document.ok()?;
     }
 
-    let mut scanner = JsonScanner { text, spans: Vec::new() };
+    let mut scanner = JsonScanner { text, string_spans, spans: Vec::new() };
     let mut pos = 0;
     let mut index = 0;
     while !text[pos..].trim().is_empty() {
@@ -32,6 +37,7 @@ pub fn spans(text: &str) -> Option<Vec<Span>> {
 /// Scans text that is known to be valid JSON.
 struct JsonScanner<'a> {
     text: &'a str,
+    string_spans: fn(&str) -> Vec<Span>,
     spans: Vec<Span>,
 }
 
@@ -60,7 +66,7 @@ impl JsonScanner<'_> {
     /// unchanged.
     fn scan_string(&mut self, range: Range<usize>, path: PathHash) {
         let inner = &self.text[range.clone()];
-        let spans = text::spans(inner, 0, true);
+        let spans = (self.string_spans)(inner);
         if spans.is_empty() {
             return;
         }

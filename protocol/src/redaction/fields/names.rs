@@ -7,7 +7,8 @@ use crate::redaction::is_credential;
 /// Minimum length of a `code` parameter that may be a credential.
 const MIN_CODE_BYTES: usize = 6;
 /// Words that mark a field name as sensitive.
-const SECRET_WORDS: [&str; 32] = [
+const SECRET_WORDS: [&str; 33] = [
+    "appid",
     "assertion",
     "auth",
     "authentication",
@@ -73,6 +74,31 @@ const NON_SECRET_KEY_QUALIFIERS: [&str; 8] =
     ["foreign", "idempotency", "issue", "object", "partition", "primary", "public", "sort"];
 /// Leading words which indicate a quantity rather than a secret, as in `max_tokens`.
 const QUANTITY_PREFIXES: [&str; 4] = ["max", "min", "num", "total"];
+/// Substrings that make a name suspect, although they also occur in ordinary names.
+const SUSPECT_FRAGMENTS: [&str; 16] = [
+    "auth",
+    "code",
+    "cookie",
+    "credential",
+    "hash",
+    "jwt",
+    "key",
+    "login",
+    "otp",
+    "pass",
+    "pin",
+    "pw",
+    "secret",
+    "session",
+    "sig",
+    "token",
+];
+
+/// Like [`is_secret`], but errs on the side of `true`, for callers that can afford to hide too much.
+pub fn may_be_secret(name: &str) -> bool {
+    let lowercase_name = name.to_ascii_lowercase();
+    SUSPECT_FRAGMENTS.iter().any(|fragment| lowercase_name.contains(fragment)) || is_secret(name)
+}
 
 /// Returns `true` if a header, field or parameter with this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
@@ -161,6 +187,7 @@ mod tests {
             "apiKey",
             "APIKEY",
             "apikey2",
+            "APPID",
             "x-amz-security-token",
             "X-Amz-Signature",
             "access_token",

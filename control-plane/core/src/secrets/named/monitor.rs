@@ -6,9 +6,9 @@ use super::{
     invalid_value_error, is_reference, referenced_names, unsupported_reference_error,
 };
 use crate::secrets::destination;
-use crate::secrets::places::MIN_PATH_KEY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::redaction::fields::keys::MIN_KEY_BYTES;
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -82,11 +82,11 @@ pub fn substitute_monitor_secrets(
         );
 
         let is_short = |name: String| {
-            secrets.get(&name).is_some_and(|secret| secret.value.len() < MIN_PATH_KEY_BYTES)
+            secrets.get(&name).is_some_and(|secret| secret.value.len() < MIN_KEY_BYTES)
         };
         if referenced_names(site.url_without_query()).any(is_short) {
             let message = format!(
-                "requires secrets in the URL path to be at least {MIN_PATH_KEY_BYTES} bytes, \
+                "requires secrets in the URL path to be at least {MIN_KEY_BYTES} bytes, \
                  because shorter values cannot be redacted from results"
             );
             problems.push(FieldProblem::new(&site.field, message));

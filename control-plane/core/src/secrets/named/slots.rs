@@ -105,8 +105,9 @@ fn reference_site<'a>(
     request: &HttpOptions,
 ) -> Option<ReferenceSite<'a>> {
     let header = name.strip_prefix("headers.").or_else(|| name.strip_prefix("metadata."));
-    // Exclude headers that agents also forward to redirect targets.
-    if header.is_some_and(is_non_sensitive_header) {
+    // Exclude headers that agents also forward to redirect targets, and the URL that they quote
+    // when they reject a redirect.
+    if header.is_some_and(is_non_sensitive_header) || field == "http.redirects_within" {
         return None;
     }
 
