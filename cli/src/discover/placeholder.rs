@@ -42,6 +42,18 @@ pub(super) fn validate(mut text: &str) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns the text that the template itself contributes, including defaults. Other placeholders
+/// become secret references, so that they aren't mistaken for credentials.
+pub(super) fn literal_text(mut text: &str) -> String {
+    let mut output = String::new();
+    while let Ok(Some((before, placeholder, after))) = next_placeholder(text) {
+        let default = placeholder.default.filter(|default| !default.is_empty());
+        output.extend([before, default.unwrap_or("{{secret.TARGET}}")]);
+        text = after;
+    }
+    output + text
+}
+
 pub(super) fn expand(text: &str, context: FieldContext, target: &Target) -> Result<String, String> {
     let mut output = String::new();
     let mut rest = text;

@@ -3,10 +3,15 @@
 use super::endpoint::Scheme;
 use super::placeholder::{self, FieldContext};
 use super::target::Target;
+use crate::code::kind::Kind;
 use crate::code::read;
+use crate::code::rules::to_api_document;
 use anyhow::{Context, Result, anyhow, ensure};
-use hyperverge_import::name;
+use hyperverge_control_core::secrets::inline_credential_fields;
+use hyperverge_import::{for_each_string, name};
+use hyperverge_protocol::json::Document;
 use hyperverge_protocol::limits::{MAX_LABELS, MAX_NAME_BYTES};
+use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Map, Value};
 use std::path::Path;
 
@@ -69,6 +74,7 @@ impl MonitorTemplate {
             fields.entry("target").or_insert(url);
         }
         fields.values().try_for_each(validate_placeholders)?;
+        reject_inline_credentials(&fields)?;
 
         let name = match fields.remove("name") {
             None => "{{target.name}}".to_owned(),
@@ -84,7 +90,7 @@ impl MonitorTemplate {
 
     pub(super) fn render_name(&self, target: &Target) -> Result<String, String> {
         let text = placeholder::expand(&self.name, FieldContext::Plain, target)?;
-        let slug = name::slugify(&text);
+        let slug = name::slugify_address(&text);
         Ok(if text.len() <= name::MAX_NAME_LEN {
             slug
         } else {
@@ -130,6 +136,30 @@ impl MonitorTemplate {
         }
         Ok(fields.into())
     }
+}
+
+/// Whoever can add a target chooses the host that receives a template's credentials. Named secrets
+/// are safe, because they are only sent to their allowed hosts.
+fn reject_inline_credentials(fields: &Map<String, Value>) -> Result<(), String> {
+    let mut resource = Value::from(fields.clone());
+    for_each_string(&mut resource, &mut |text| *text = placeholder::literal_text(text));
+    resource["name"] = "template".into();
+    if resource["target"].is_null() {
+        resource["target"] = "".into();
+    }
+
+    // A draft leaves out invalid fields, which the control plane reports later.
+    let draft = to_api_document(Kind::Monitor, &resource).map_err(|problem| vec![problem]);
+    let spec: MonitorSpec = match draft.and_then(Document::draft) {
+        Ok(draft) => draft.value,
+        Err(problems) => return Err(problems.first().map(ToString::to_string).unwrap_or_default()),
+    };
+    let Some(field) = inline_credential_fields(&spec).into_iter().next() else { return Ok(()) };
+    Err(format!(
+        "`{field}` contains a credential, which anyone who can add a target could have sent to \
+         their own host. Store it with `hyperverge secrets create NAME --host HOST`, and write \
+         \"{{{{secret.NAME}}}}\" instead"
+    ))
 }
 
 /// Copies the target's labels, skipping any that aren't valid on a monitor.

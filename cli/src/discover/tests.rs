@@ -1,6 +1,6 @@
 //! Tests for building a plan from a target file and a template.
 
-use super::plan::Plan;
+use super::plan::{Plan, PlannedMonitor};
 use super::prometheus::FileSdArgs;
 use super::template::Template;
 use serde_json::{Value, json};
@@ -145,5 +145,44 @@ fn invalid_template_error_includes_cause() {
     ] {
         let error = parse_template(text).unwrap_err().to_string();
         assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
+fn template_with_inline_credentials_is_rejected() {
+    for (template, field) in [
+        ("http: { auth: { bearer: hunter2 } }", "http.auth.bearer"),
+        ("http: { auth: { bearer: '{{target.label.a|hunter2}}' } }", "http.auth.bearer"),
+        ("http: { headers: { X-Api-Key: hunter2 } }\ninterval: '{{target.label.a}}'", "X-Api-Key"),
+        ("http: { auth: { basic: { username: hunter2, password: '' } } }", "basic.username"),
+        ("url: '{{target.url}}?token=hunter2'", "target"),
+        ("target: 'https://{{target.host}}/9aa3d95b3bc440fa88ea'", "target"),
+        ("target: 'https://me:hunter2@{{target.host}}/'", "basic.password"),
+        ("type: postgres\nlogin: { username: me, password: hunter2 }", "login.password"),
+        ("tcp: { steps: [{ send: '{{target.host}}' }, { send: AUTH hunter2 }] }", "steps[1].send"),
+    ] {
+        let error = parse_template(template).expect_err(template).to_string();
+        assert!(error.contains(&format!("{field}` contains a credential")), "{error}");
+        assert!(error.contains("{{secret.NAME}}") && !error.contains("hunter2"), "{error}");
+    }
+}
+
+#[test]
+fn template_can_use_named_secrets_and_discovered_values() {
+    for template in [
+        "http: { auth: { basic: { username: me, password: '{{secret.A}}' } } }",
+        "http: { headers: { Authorization: 'Bearer {{target.label.token}}' } }",
+        "type: tcp\ntcp: { steps: [{ send: 'AUTH {{secret.A}}' }, { send: PING }] }",
+    ] {
+        parse_template(template).expect(template);
+    }
+}
+
+#[test]
+fn key_in_a_target_is_left_out_of_its_name() {
+    for template in ["kind: Monitor", "name: '{{target.url}}'"] {
+        let plan = build_plan("- targets: ['https://a.test/v3/9aa3d95b3bc440fa88ea']", template);
+        let PlannedMonitor { name, origin, .. } = &plan.monitors[0];
+        assert!(!name.contains("9aa3d9") && !origin.contains("9aa3d9"), "{name} {origin}");
     }
 }

@@ -164,6 +164,7 @@ discovery:
   # Apply changes even when no targets are found.
   allowEmpty: false
   # Variables for ${NAME} placeholders in the template. Same format as controlPlane.env.
+  # Credentials must be named secrets instead: {{secret.NAME}}.
   env: {}
   nodeSelector: {}
   tolerations: []
