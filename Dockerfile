@@ -118,4 +118,4 @@ VOLUME /var/lib/hyperverge
 EXPOSE 4000/tcp 4433/udp 443/tcp 80/tcp
 HEALTHCHECK --interval=15s --timeout=5s --start-period=20s --retries=3 \
     CMD ["/usr/bin/hyperverge-control-plane", "healthcheck", "--config", "/etc/hyperverge/control-plane.toml"]
-CMD ["/usr/bin/hyperverge", "one-host", "--config", "/etc/hyperverge/control-plane.toml", "--first-url", "http://localhost:4000"]
+CMD ["/usr/bin/hyperverge", "one-host", "--config", "/etc/hyperverge/control-plane.toml", "--first-url", "https://localhost:4000"]

@@ -44,6 +44,8 @@ Examples:
   hyperverge incidents ack shop
   hyperverge channels create team --type email --to ops@example.com";
 
+const FINGERPRINT_VARIABLE: &str = "HYPERVERGE_FINGERPRINT";
+
 /// The HyperVerge CLI.
 #[derive(Debug, Parser)]
 #[command(name = "hyperverge", version, about, arg_required_else_help = true, after_help = EXAMPLES)]
@@ -51,6 +53,10 @@ pub struct Arguments {
     /// PEM file with additional CA certificates to trust. [environment: HYPERVERGE_CA_FILE]
     #[arg(long, global = true, value_name = "FILE")]
     ca_file: Option<PathBuf>,
+    /// Trust the control plane's certificate if it has this SHA-256 fingerprint.
+    /// [environment: HYPERVERGE_FINGERPRINT]
+    #[arg(long, global = true, value_name = "SHA256")]
+    fingerprint: Option<hyperverge_trust::Fingerprint>,
     /// Use this context's session instead of the current one. [environment: HYPERVERGE_CONTEXT]
     #[arg(long, global = true, value_name = "NAME", alias = "profile")]
     context: Option<contexts::Name>,
@@ -215,6 +221,14 @@ impl Arguments {
         let env_ca_file = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
         if let Some(file) = self.ca_file.or_else(|| env_ca_file.map(PathBuf::from)) {
             client::trust_ca_file(&file)?;
+        }
+
+        let env_fingerprint =
+            std::env::var(FINGERPRINT_VARIABLE).ok().filter(|text| !text.is_empty());
+        match (self.fingerprint, env_fingerprint) {
+            (Some(fingerprint), _) => client::pin::select(fingerprint),
+            (None, Some(text)) => client::pin::select(text.parse().context(FINGERPRINT_VARIABLE)?),
+            (None, None) => {}
         }
 
         let env_context = std::env::var(CONTEXT_VARIABLE).ok().filter(|name| !name.is_empty());

@@ -77,7 +77,15 @@ mod tests {
         let file = TokenFile::new(dir.path().join("session.json"));
         let [email, access_token, refresh_token] = ["a", "b", "c"].map(str::to_owned);
         let url = "http://production.example".to_owned();
-        file.save(&Tokens { url, email, access_token, refresh_token, ca_file: None }).unwrap();
+        file.save(&Tokens {
+            url,
+            email,
+            access_token,
+            refresh_token,
+            ca_file: None,
+            fingerprint: None,
+        })
+        .unwrap();
 
         let is_accepted = |url| Environment::new(url, "\n").session_client(file.clone()).is_ok();
         for equivalent_url in ["", "http://production.example/\n", "HTTP://Production.example:80"] {

@@ -1,6 +1,6 @@
 //! The `hyperverge login`, `logout` and `whoami` commands.
 
-use crate::client::{Client, ClientError, Login, TokenFile};
+use crate::client::{Client, ClientError, Login, TokenFile, Tokens, pin};
 use crate::command::CONTEXT_VARIABLE;
 use crate::contexts::{Contexts, Name};
 use crate::environment::{Environment, parse_base_url};
@@ -62,14 +62,21 @@ pub async fn run(options: Options) -> Result<()> {
         );
     }
     let url = options.base_url()?;
+    if options.email.is_none() && !std::io::stdin().is_terminal() {
+        exit_with_usage_error("--email is required when not running in a terminal");
+    }
+    let contexts = Contexts::for_current_user()?;
+    let context = contexts.for_sign_in(&url)?;
+    let file = contexts.file(&context);
+    let old_session = file.load().ok().flatten();
+    let known_pin = old_session.as_ref().filter(|old| old.url == url).and_then(Tokens::pin);
+    let replaced_url = old_session.map(|old| old.url).filter(|old| *old != url);
+    pin::establish_trust(&url, known_pin).await?;
+
     let email = options.email.map_or_else(prompt_email, Ok)?;
     let stdin = options.password_stdin.then(|| PathBuf::from(STDIN));
     let password = read_password(options.password_file.or(stdin))?;
     let mut login = Login { email, password, code: None };
-    let contexts = Contexts::for_current_user()?;
-    let context = contexts.for_sign_in(&url)?;
-    let file = contexts.file(&context);
-    let replaced_url = file.load().ok().flatten().map(|old| old.url).filter(|old| *old != url);
     let client = Client::new(&url, login.clone())?;
 
     match client.sign_in(&login, &file).await {
@@ -172,9 +179,6 @@ fn exit_with_usage_error(message: &str) -> ! {
 }
 
 fn prompt_email() -> Result<String> {
-    if !std::io::stdin().is_terminal() {
-        exit_with_usage_error("--email is required when not running in a terminal");
-    }
     write!(std::io::stderr(), "Email: ").ok();
     let mut email = String::new();
     std::io::stdin().read_line(&mut email).context("could not read from the terminal")?;

@@ -186,7 +186,9 @@ fn remaining_errors<'a>(detail: &str, errors: &'a [FieldProblem]) -> &'a [FieldP
 
 fn exit_code_for(error: &ClientError) -> u8 {
     match error {
-        ClientError::NotSignedIn | ClientError::ControlPlaneMismatch { .. } => 3,
+        ClientError::NotSignedIn
+        | ClientError::HttpsRequired(_)
+        | ClientError::ControlPlaneMismatch { .. } => 3,
         ClientError::Unreachable { .. } | ClientError::IncompleteResponse => 6,
         ClientError::TokenStorage { .. }
         | ClientError::UnexpectedResponse { .. }

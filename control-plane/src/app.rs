@@ -11,14 +11,14 @@ mod collector;
 mod database;
 mod https;
 mod link;
-mod one_host;
 mod routes;
+mod setup;
 mod tasks;
 
 pub use routes::CONSOLE_FILES;
 
 use crate::reload::ConfigReloader;
-use crate::server::{self, Certificate, Listener, Readiness};
+use crate::server::{self, Listener, Readiness, SelfSigned};
 use crate::startup::{ValidatedConfig, known_keys};
 use crate::{acme, backup, limits};
 use anyhow::{Context, bail};
@@ -110,6 +110,7 @@ async fn release_leases(shared: &Shared) -> Result<(), StoreError> {
 struct App {
     shared: Arc<Shared>,
     readiness: Arc<Readiness>,
+    self_signed: Arc<SelfSigned>,
     listener: Option<TcpListener>,
     reloader: Option<ConfigReloader>,
     link_endpoint: Option<quinn::Endpoint>,
@@ -167,6 +168,7 @@ impl App {
         let bound_addresses = BoundAddresses { server: server_address, link: link_address };
         let readiness = Arc::new(Readiness::new(roles));
         let effective_settings = bound_addresses.apply_to(settings.clone(), &sources);
+        let self_signed = Arc::new(SelfSigned::new(keys.clone()));
         let shared = Arc::new(Shared::new(store, keys, effective_settings));
         shared.set_roots(roots.with_host_store());
         collector::start(&shared);
@@ -176,11 +178,25 @@ impl App {
             address = %server_address,
             roles = roles.names().join(","),
             version = env!("CARGO_PKG_VERSION"),
+            self_signed_fingerprint = %self_signed.fingerprint(),
             "listening"
         );
-        let reloader =
-            Some(ConfigReloader { source, settings, certificate, bound_addresses, sighup });
-        Ok(Self { shared, readiness, listener: Some(listener), reloader, link_endpoint })
+        let reloader = Some(ConfigReloader {
+            source,
+            settings,
+            certificate,
+            self_signed: self_signed.clone(),
+            bound_addresses,
+            sighup,
+        });
+        Ok(Self {
+            shared,
+            readiness,
+            self_signed,
+            listener: Some(listener),
+            reloader,
+            link_endpoint,
+        })
     }
 
     async fn spawn_tasks(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
@@ -195,13 +211,13 @@ impl App {
             presence::run_once(shared, shared.instance_id).await.ok();
             // A status page's domain must not serve the console, even to the first request.
             shared.status_pages.refresh_domains(&shared.store).await.ok();
+            setup::invite_owner(shared, &self.self_signed).await?;
         }
         tasks.spawn_periodic(&task_context, Some(Role::Api));
         if let Some(host) =
             SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api))
         {
-            one_host::invite_owner(shared, &host).await?;
-            tasks.spawn("setup", one_host::enrol_agent(shared.clone(), host, tasks.stop.clone()));
+            tasks.spawn("setup", setup::enrol_agent(shared.clone(), host, tasks.stop.clone()));
         }
 
         let mut websocket_acceptor = None;
@@ -214,11 +230,11 @@ impl App {
         }
 
         if let (Some(listener), Some(reloader)) = (self.listener.take(), self.reloader.take()) {
-            let tls = watch::Sender::new(reloader.certificate.as_ref().map(Certificate::acceptor));
+            let tls = watch::Sender::new(reloader.acceptor());
             let router = routes::router(shared, roles, self.readiness.clone(), websocket_acceptor);
-            let main =
-                Listener { socket: listener, tls: tls.subscribe(), router, plain_router: None };
-            let listeners = https::start(shared, roles, main, tasks).await?;
+            let plain_router = router.clone();
+            let main = Listener { socket: listener, tls: tls.subscribe(), router, plain_router };
+            let listeners = https::start(shared, roles, main, &self.self_signed, tasks).await?;
             tasks.spawn("server", server::serve(listeners, tasks.stop.clone()));
             tasks.spawn("reload", reloader.run(shared.clone(), tls, tasks.stop.clone()));
         }

@@ -9,10 +9,12 @@ mod people_command;
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_control_api as api;
+use hyperverge_control_base::keys::{self, Keys, OnMissingKey};
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_base::settings::{Settings, SettingsArgs};
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_plane::backup::{self, commands};
+use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_plane::{app, generation, limits, rotation, server, startup, tenants};
 use hyperverge_control_services::secrets::load_settings;
 use hyperverge_control_store::Store;
@@ -62,6 +64,20 @@ enum Command {
         /// The roles to validate the configuration for. Defaults to all roles.
         #[arg(long, value_delimiter = ',', value_name = "ROLE")]
         roles: Vec<Role>,
+    },
+    /// Print the code that is required to create the first account.
+    #[command(after_help = "Examples:
+  hyperverge-control-plane setup-code --config control-plane.toml")]
+    SetupCode {
+        #[command(flatten)]
+        source: SettingsArgs,
+    },
+    /// Print the SHA-256 fingerprint of the self-signed certificate.
+    #[command(after_help = "Examples:
+  hyperverge-control-plane fingerprint --config control-plane.toml")]
+    Fingerprint {
+        #[command(flatten)]
+        source: SettingsArgs,
     },
     /// Print the OpenAPI specification.
     Openapi,
@@ -189,6 +205,13 @@ async fn run(command: Command) -> anyhow::Result<()> {
     match command {
         Command::Serve { source, roles } => serve(&source, &roles).await,
         Command::CheckConfig { source, roles } => check_config(&source, &roles).await,
+        Command::SetupCode { source } => {
+            print(&format!("{}\n", load_keys(&source).await?.setup_code()))
+        }
+        Command::Fingerprint { source } => {
+            let certificate = server::SelfSigned::new(load_keys(&source).await?);
+            print(&format!("{}\n", certificate.fingerprint()))
+        }
         Command::Openapi => print_openapi(),
         Command::ConvertUpload => anyhow::bail!("a conversion needs no runtime"),
         Command::Metrics => print_metrics(),
@@ -300,6 +323,17 @@ async fn run_organisation_command(command: OrganisationCommand) -> anyhow::Resul
         print(&format!("password for {owner_email} (shown only once): {password}\n"))?;
     }
     Ok(())
+}
+
+/// Loads the keys that the running control plane uses.
+async fn load_keys(source: &SettingsArgs) -> anyhow::Result<Keys> {
+    let settings = load_settings(source)?;
+    let store = open_existing_store(&settings).await?;
+    let keys = keys::load(&settings, false, OnMissingKey::Fail)?;
+    let keys = known_keys::finish_pending_rotation(&store, &settings, keys).await?;
+    known_keys::register_or_verify(&store, &keys).await?;
+    store.close().await;
+    Ok(keys)
 }
 
 /// Opens the database, failing if the SQLite file doesn't exist. This stops a command run without

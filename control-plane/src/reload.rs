@@ -4,7 +4,7 @@
 //! [`keep_startup_settings`] and in docs/reference/settings.md.
 
 use crate::limits::CERTIFICATE_POLL_INTERVAL;
-use crate::server::Certificate;
+use crate::server::{Certificate, SelfSigned};
 use crate::startup;
 use hyperverge_control_base::settings::{
     AcmeSettings, BoundAddresses, ConfigLoader, Settings, postgres_urls,
@@ -22,8 +22,8 @@ use tracing::{error, info, warn};
 
 const CERTIFICATE_RENEWED_MESSAGE: &str = "TLS certificate reloaded";
 
-/// Publishes the TLS acceptor for new connections, or `None` for plain HTTP.
-type AcceptorSender = watch::Sender<Option<TlsAcceptor>>;
+/// Publishes the TLS acceptor for new connections.
+type AcceptorSender = watch::Sender<TlsAcceptor>;
 
 /// Applies configuration changes to the running process.
 #[derive(Debug)]
@@ -32,6 +32,7 @@ pub struct ConfigReloader {
     /// The settings as loaded, before the bound addresses are filled in.
     pub settings: Settings,
     pub certificate: Option<Certificate>,
+    pub self_signed: Arc<SelfSigned>,
     pub bound_addresses: BoundAddresses,
     pub sighup: Signal,
 }
@@ -65,10 +66,15 @@ impl ConfigReloader {
         shared.set_certificates(self.certificate.iter().map(status).collect());
     }
 
+    /// Returns an acceptor for the current certificate.
+    pub fn acceptor(&self) -> TlsAcceptor {
+        self.self_signed.acceptor(self.certificate.as_ref().map(Certificate::resolver), &[])
+    }
+
     /// Makes new connections use the current certificate. Call this before logging the change,
     /// because scripts connect as soon as they see the log line.
     fn publish_certificate(&self, tls: &AcceptorSender) {
-        tls.send_replace(self.certificate.as_ref().map(Certificate::acceptor));
+        tls.send_replace(self.acceptor());
     }
 
     fn renew_certificate(&mut self, tls: &AcceptorSender) {

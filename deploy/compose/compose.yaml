@@ -35,7 +35,7 @@ services:
       # Enables nightly backups, in the `backups` directory of the volume.
       HYPERVERGE_BACKUP__PASSPHRASE:
     ports:
-      # The API uses plain HTTP, so it is only published on localhost. For remote agents, also publish 4433/udp.
+      # For other hosts, publish this port on all addresses, and use HTTPS. For remote agents, also publish 4433/udp.
       - 127.0.0.1:4000:4000/tcp
     volumes:
       - control-plane:/var/lib/hyperverge

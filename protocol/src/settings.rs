@@ -21,13 +21,14 @@ pub const ENV_PREFIX: &str = "HYPERVERGE_";
 pub const ONE_HOST_ENV_VAR: &str = "HYPERVERGE_ONE_HOST";
 /// Variables that have the prefix but are not settings, such as the configuration file's path and
 /// options for a CLI on the same host.
-const IGNORED_ENV_VARS: [&str; 6] = [
+const IGNORED_ENV_VARS: [&str; 7] = [
     ONE_HOST_ENV_VAR,
     "HYPERVERGE_CONFIG",
     "HYPERVERGE_URL",
     "HYPERVERGE_TOKEN",
     "HYPERVERGE_PASSWORD",
     "HYPERVERGE_CA_FILE",
+    "HYPERVERGE_FINGERPRINT",
 ];
 /// Prefix of the variables that test suites pass to the processes they start.
 const TEST_ENV_PREFIX: &str = "HYPERVERGE_TEST_";

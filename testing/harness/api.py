@@ -1,8 +1,9 @@
 """A client for the REST API."""
 
 import json
+import ssl
 from collections.abc import Mapping
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any
 from urllib.parse import urlencode
 
@@ -16,8 +17,10 @@ STORED_RESULTS_METRIC = 'hyperverge_ingest_rows_total{outcome="stored"}'
 
 
 class Api:
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, tls: bool = False) -> None:
+        """With `tls`, uses HTTPS without verifying the certificate."""
         self.address = address
+        self.tls = tls
         self.token = ""
 
     def raw_request(
@@ -29,6 +32,11 @@ class Api:
         runs_checks = path.endswith(("/check", "/checks", "/tests"))
         timeout = ON_DEMAND_CHECK_TIMEOUT if runs_checks else REQUEST_TIMEOUT
         connection = HTTPConnection(self.address, timeout=timeout)
+        if self.tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname = False
+            context.verify_mode = ssl.CERT_NONE
+            connection = HTTPSConnection(self.address, timeout=timeout, context=context)
         try:
             connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
@@ -64,9 +72,9 @@ class Api:
         lines = self.raw_request("GET", "/metrics")[1].decode().splitlines()
         return next((float(line.split()[-1]) for line in lines if line.startswith(series)), 0.0)
 
-    def register(self) -> None:
+    def register(self, setup_code: str | None = None) -> None:
         self.token = ""
-        self.call("POST", "auth/register", OWNER_CREDENTIALS)
+        self.call("POST", "auth/register", {**OWNER_CREDENTIALS, "setup_code": setup_code})
 
     def log_in(self) -> None:
         self.token = ""

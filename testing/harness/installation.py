@@ -90,7 +90,8 @@ class Installation:
 
     def set_up_account(self) -> None:
         """Registers the owner, and creates the channel `hook`."""
-        self.api.register()
+        needs_code = self.api.call("GET", "auth/methods")["needs_setup_code"]
+        self.api.register(self.control_plane.call("setup-code").stdout if needs_code else None)
         self.api.log_in()
         self.api.create(
             "channels",

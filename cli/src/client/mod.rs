@@ -5,6 +5,7 @@
 //! fields.
 
 mod pages;
+pub(crate) mod pin;
 mod retry;
 mod streaming;
 mod tokens;
@@ -19,7 +20,7 @@ use hyperverge_api_types::{
 };
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::version::describe_unsupported_control_plane;
-use hyperverge_trust::{Roots, TlsProblem, Verifier, parse_certificates};
+use hyperverge_trust::{Fingerprint, Roots, TlsProblem, Verifier, parse_certificates};
 use reqwest::{Method, StatusCode};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -66,6 +67,10 @@ pub enum ClientError {
     UnexpectedResponse { method: Method, path: String, detail: String },
     #[error("{}", describe_unsupported_control_plane(.0))]
     UnsupportedVersion(String),
+    #[error(
+        "this control plane does not accept credentials over plain HTTP from other hosts, so none were sent; run `hyperverge login {0}`, or set HYPERVERGE_URL to that URL"
+    )]
+    HttpsRequired(String),
     #[error("you are not signed in; run `hyperverge login`")]
     NotSignedIn,
     #[error(
@@ -90,6 +95,7 @@ impl ClientError {
             Self::Problem { status, .. } => status.is_server_error(),
             Self::UnexpectedResponse { .. }
             | Self::UnsupportedVersion(_)
+            | Self::HttpsRequired(_)
             | Self::NotSignedIn
             | Self::ControlPlaneMismatch { .. }
             | Self::TokenStorage { .. } => false,
@@ -136,7 +142,7 @@ impl Client {
     /// Creates a client for `base_url` (`http://host:port`) that signs in with `login` on first
     /// use.
     pub fn new(base_url: &str, login: Login) -> Result<Self, ClientError> {
-        let transport = api_transport(base_url, None)?;
+        let transport = api_transport(base_url, pin::tls_config(pin::selected(), None))?;
         let auth = AuthMethod::Password(login, Mutex::new(None));
         Ok(Self::from_parts(transport, base_url, auth))
     }
@@ -144,15 +150,22 @@ impl Client {
     /// Creates a client that uses the tokens stored by an earlier sign-in.
     pub fn from_token_file(file: TokenFile) -> Result<Self, ClientError> {
         let stored_tokens = read_tokens(&file)?;
-        let transport =
-            api_transport(&stored_tokens.url, session_tls_config(&stored_tokens).as_ref())?;
+        let pin = pin::selected().or(stored_tokens.pin());
+        let tls = pin::tls_config(pin, stored_tokens.ca_file.as_deref());
+        let transport = api_transport(&stored_tokens.url, tls)?;
         Ok(Self::from_parts(transport, &stored_tokens.url, AuthMethod::StoredSession(file)))
     }
 
     /// Creates a client that authenticates with an API token.
     pub fn with_token(base_url: &str, token: String) -> Result<Self, ClientError> {
-        let transport = api_transport(base_url, None)?;
+        let transport = api_transport(base_url, pin::tls_config(pin::selected(), None))?;
         Ok(Self::from_parts(transport, base_url, AuthMethod::ApiToken(token)))
+    }
+
+    /// Creates a client for requests without credentials.
+    fn anonymous(base_url: &str, pin: Option<Fingerprint>) -> Result<Self, ClientError> {
+        let transport = api_transport(base_url, pin::tls_config(pin, None))?;
+        Ok(Self::from_parts(transport, base_url, AuthMethod::ApiToken(String::new())))
     }
 
     fn from_parts(transport: Transport, base_url: &str, auth: AuthMethod) -> Self {
@@ -168,17 +181,22 @@ impl Client {
     /// Signs in and stores the tokens in `file`.
     pub async fn sign_in(&self, login: &Login, file: &TokenFile) -> Result<(), ClientError> {
         let path = "/auth/login";
-        let response = self.send_json(Method::POST, path, Some(&credentials(login)), None).await?;
+        let TokenPair { access_token, refresh_token, .. } =
+            self.send_json(Method::POST, path, Some(&credentials(login)), None).await?;
         let ca_file = CUSTOM_TLS.get().and_then(|tls| std::path::absolute(&tls.ca_file).ok());
-        save_tokens(file, &self.base_url, &login.email, ca_file, &response)
+        let fingerprint = pin::selected().map(|pin| pin.to_string());
+        let url = self.base_url.clone();
+        let email = login.email.clone();
+        save_tokens(file, &Tokens { url, email, access_token, refresh_token, ca_file, fingerprint })
     }
 
     /// Registers this client's user. The first user of an installation becomes its owner.
-    pub async fn register(&self) -> Result<(), ClientError> {
+    pub async fn register(&self, setup_code: Option<&str>) -> Result<(), ClientError> {
         let AuthMethod::Password(login, _) = &self.auth else {
             return Err(ClientError::NotSignedIn);
         };
-        let body = credentials(login);
+        let mut body = credentials(login);
+        body["setup_code"] = json!(setup_code);
         self.send_json::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None)
             .await
             .map(drop)
@@ -271,7 +289,12 @@ impl Client {
         path: &str,
         password: Option<&str>,
     ) -> Result<String, ClientError> {
-        let mut request = self.transport.client().await.get(format!("{}{path}", self.base_url));
+        let http = if password.is_some() {
+            self.api_client().await?
+        } else {
+            self.transport.client().await
+        };
+        let mut request = http.get(format!("{}{path}", self.base_url));
         if password.is_some() {
             request = request.basic_auth("", password);
         }
@@ -352,15 +375,11 @@ impl Client {
 
         let path = "/auth/refresh";
         let body = json!(RefreshRequest { refresh_token: Some(stored_tokens.refresh_token) });
-        let response: TokenPair = self.send_json(Method::POST, path, Some(&body), None).await?;
-        save_tokens(
-            file,
-            &stored_tokens.url,
-            &stored_tokens.email,
-            stored_tokens.ca_file,
-            &response,
-        )?;
-        Ok(response.access_token)
+        let TokenPair { access_token, refresh_token, .. } =
+            self.send_json(Method::POST, path, Some(&body), None).await?;
+        let tokens = Tokens { access_token, refresh_token, ..stored_tokens };
+        save_tokens(file, &tokens)?;
+        Ok(tokens.access_token)
     }
 
     async fn send_json<T: DeserializeOwned>(
@@ -455,23 +474,10 @@ fn read_tokens(file: &TokenFile) -> Result<Tokens, ClientError> {
     file.load().map_err(to_error)?.ok_or(ClientError::NotSignedIn)
 }
 
-fn save_tokens(
-    file: &TokenFile,
-    url: &str,
-    email: &str,
-    ca_file: Option<PathBuf>,
-    token_pair: &TokenPair,
-) -> Result<(), ClientError> {
-    let tokens = Tokens {
-        url: url.to_owned(),
-        email: email.to_owned(),
-        access_token: token_pair.access_token.clone(),
-        refresh_token: token_pair.refresh_token.clone(),
-        ca_file,
-    };
+fn save_tokens(file: &TokenFile, tokens: &Tokens) -> Result<(), ClientError> {
     let to_error =
         |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
-    file.save(&tokens).map_err(to_error)
+    file.save(tokens).map_err(to_error)
 }
 
 /// Builds an HTTP client for a control plane that this process started.
@@ -482,25 +488,14 @@ pub(crate) fn http_client(base_url: &str, timeout: Duration) -> reqwest::Result<
 
 fn api_transport(
     base_url: &str,
-    tls: Option<&rustls::ClientConfig>,
+    tls: Option<rustls::ClientConfig>,
 ) -> Result<Transport, ClientError> {
-    let builder = || match tls {
+    let builder = || match &tls {
         Some(tls) => base_client_builder(REQUEST_TIMEOUT).tls_backend_preconfigured(tls.clone()),
         None => http_client_builder(base_url, REQUEST_TIMEOUT),
     };
     Transport::new(&format!("{base_url}/live"), builder)
         .map_err(|source| ClientError::Unreachable { base: base_url.to_owned(), source })
-}
-
-/// Loads the session's CA file, unless `--ca-file` overrides it.
-fn session_tls_config(session: &Tokens) -> Option<rustls::ClientConfig> {
-    if CUSTOM_TLS.get().is_some() {
-        return None;
-    }
-    // An error is only a warning, because the system's certificate store may be sufficient by now.
-    load_tls_config(session.ca_file.as_ref()?)
-        .inspect_err(|error| crate::print::stderr_line(&format!("warning: {error:#}")))
-        .ok()
 }
 
 /// Returns the builder that all of the CLI's HTTP clients start from.
@@ -529,15 +524,19 @@ struct CustomTls {
 
 /// Makes new clients trust the CA certificates in a PEM file.
 pub(crate) fn trust_ca_file(file: &Path) -> anyhow::Result<()> {
-    CUSTOM_TLS.set(CustomTls { ca_file: file.to_owned(), config: load_tls_config(file)? }).ok();
+    let config = Verifier::new(load_roots(Some(file))?).client_config()?;
+    CUSTOM_TLS.set(CustomTls { ca_file: file.to_owned(), config }).ok();
     Ok(())
 }
 
-fn load_tls_config(file: &Path) -> anyhow::Result<rustls::ClientConfig> {
-    let roots = Roots::default()
-        .with_pem(&read_ca_file(file)?)
-        .with_context(|| format!("{} does not contain a PEM certificate", file.display()))?;
-    Ok(Verifier::new(Arc::new(roots.with_host_store())).client_config()?)
+fn load_roots(ca_file: Option<&Path>) -> anyhow::Result<Arc<Roots>> {
+    let mut roots = Roots::default();
+    if let Some(file) = ca_file {
+        roots = roots
+            .with_pem(&read_ca_file(file)?)
+            .with_context(|| format!("{} does not contain a PEM certificate", file.display()))?;
+    }
+    Ok(Arc::new(roots.with_host_store()))
 }
 
 fn read_ca_file(file: &Path) -> anyhow::Result<Vec<u8>> {
@@ -549,7 +548,8 @@ fn read_ca_file(file: &Path) -> anyhow::Result<Vec<u8>> {
 fn tls_hint(error: &reqwest::Error) -> String {
     match TlsProblem::find(error) {
         Some(TlsProblem::Untrusted | TlsProblem::MarkedAsCa) => {
-            " (its certificate is not trusted; pass it or its CA with --ca-file)".to_owned()
+            " (its certificate is not trusted; pass it or its CA with --ca-file, or its fingerprint with \
+             --fingerprint)".to_owned()
         }
         Some(problem) => format!(" ({problem})"),
         None => String::new(),

@@ -4,6 +4,7 @@
 //! therefore locks the file and checks whether another process has already refreshed.
 
 use hyperverge_platform::{atomic_file, directories};
+use hyperverge_trust::Fingerprint;
 use serde::{Deserialize, Serialize};
 use std::ffi::OsString;
 use std::fs::{DirBuilder, File, OpenOptions};
@@ -23,6 +24,15 @@ pub struct Tokens {
     /// Absolute path of the CA file that was used to sign in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<PathBuf>,
+    /// Fingerprint of the certificate that the user chose to trust.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
+}
+
+impl Tokens {
+    pub(crate) fn pin(&self) -> Option<Fingerprint> {
+        self.fingerprint.as_ref()?.parse().ok()
+    }
 }
 
 impl std::fmt::Debug for Tokens {
@@ -168,6 +178,7 @@ mod tests {
             access_token: "a-long-token".into(),
             refresh_token: "r".into(),
             ca_file: Some("ca.pem".into()),
+            fingerprint: None,
         };
 
         file.save(&tokens).expect("saved");

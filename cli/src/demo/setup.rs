@@ -111,7 +111,7 @@ impl DemoSetup {
         let login =
             Login { email: team::OWNER_EMAIL.to_owned(), password: password.clone(), code: None };
         let client = Client::new(&url, login)?;
-        client.register().await.context("could not create the owner's account")?;
+        client.register(None).await.context("could not create the owner's account")?;
 
         for region in REGIONS {
             processes.agents.push(self.enrol_agent(&client, region).await?);

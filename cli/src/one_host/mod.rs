@@ -25,7 +25,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// How often to check the `one-host` directory and the agent process.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The `--first-url` in the all-in-one image's default command.
-const IMAGE_FIRST_URL: &str = "http://localhost:4000/";
+const IMAGE_FIRST_URL: &str = "https://localhost:4000/";
 
 /// Arguments for `hyperverge one-host`.
 #[derive(Debug, clap::Args)]
@@ -134,6 +134,12 @@ fn print_registration_url(dir: &Path) -> bool {
         "",
     ];
     lines.into_iter().for_each(print::line);
+
+    let fingerprint = std::fs::read_to_string(dir.join("fingerprint")).unwrap_or_default();
+    if !fingerprint.trim().is_empty() {
+        let hint = "If your browser warns about the certificate, check that it has this SHA-256 fingerprint:";
+        [hint, "", fingerprint.trim(), ""].into_iter().for_each(print::line);
+    }
     true
 }
 
@@ -154,7 +160,7 @@ mod tests {
             let variables = [(ONE_HOST_ENV_VAR, "1"), setting]
                 .map(|(name, text)| (name.to_owned(), text.to_owned()));
             let port = |url: &str| adjust_image_url(url.parse().unwrap(), &variables).port();
-            assert_eq!(port("http://localhost:4000"), Some(8080));
+            assert_eq!(port("https://localhost:4000"), Some(8080));
             assert_eq!(port("http://example.com:4000"), Some(4000));
         }
     }

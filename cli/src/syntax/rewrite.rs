@@ -78,7 +78,7 @@ const SHORTCUTS: &[(&str, &str)] = &[
 ];
 
 /// Options that take a value, and that may precede the command.
-const GLOBAL_OPTIONS: [&str; 3] = ["--ca-file", "--context", "--profile"];
+const GLOBAL_OPTIONS: [&str; 4] = ["--ca-file", "--context", "--fingerprint", "--profile"];
 
 /// Returns the number of words that a global option and its value take up, if `word` is one.
 fn global_option_len(word: &str) -> Option<usize> {

@@ -105,3 +105,6 @@ pub use status_pages::*;
 pub use status_posts::*;
 pub use suppressions::*;
 pub use timestamp::Timestamp;
+
+/// The response header that tells a client on plain HTTP where to send its credentials instead.
+pub const HTTPS_URL_HEADER: &str = "hyperverge-https-url";

@@ -31,7 +31,7 @@ pub(super) async fn handle_base_path(
     let is_metrics = |path: &str| path.trim_matches('/') == "metrics";
     let stripped_uri = strip_base_path(request.uri(), &base);
 
-    // Reverse proxies are expected to block `/metrics`, so reject alternative paths that would
+    // A reverse proxy may block `/metrics`, so reject alternative paths that would
     // bypass that rule.
     let path = request.uri().path();
     let hide_metrics = !shared.settings().server.proxied_metrics

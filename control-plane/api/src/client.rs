@@ -3,12 +3,12 @@
 
 use super::Api;
 use axum::extract::{ConnectInfo, FromRequestParts, Request};
-use http::HeaderMap;
 use http::header::{AsHeaderName, FORWARDED, HOST};
 use http::request::Parts;
+use http::{HeaderMap, Version};
 use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::client_address::{
-    Network, ProxyHeaders, client_address, forwarded_hosts,
+    Arrival, Network, ProxyHeaders, client_address, forwarded_hosts,
 };
 use hyperverge_protocol::egress::Cidr;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -17,6 +17,33 @@ use tracing::warn;
 
 const X_FORWARDED_FOR: &str = "x-forwarded-for";
 const X_FORWARDED_HOST: &str = "x-forwarded-host";
+/// Further headers that reveal a proxy. Their values are not used.
+const OTHER_PROXY_HEADERS: [&str; 4] = [X_FORWARDED_HOST, "x-forwarded-proto", "x-real-ip", "via"];
+
+/// The server's side of a request's connection, which the server adds as a request extension.
+#[derive(Debug, Clone, Copy)]
+pub struct Connection {
+    pub local: SocketAddr,
+    pub is_tls: bool,
+}
+
+/// Describes how `request` arrived. Returns `None` if it didn't come from a socket.
+pub(super) fn arrival(request: &Request) -> Option<Arrival> {
+    let ConnectInfo(peer) = request.extensions().get::<ConnectInfo<SocketAddr>>()?;
+    let Connection { local, is_tls } = *request.extensions().get()?;
+    let headers = request.headers();
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
+    let host = host.or(request.uri().authority().map(|authority| authority.as_str()));
+    Some(Arrival {
+        peer: peer.ip().to_canonical(),
+        local: SocketAddr::new(local.ip().to_canonical(), local.port()),
+        is_tls,
+        host: host.and_then(|host| format!("http://{host}").parse().ok()),
+        is_forwarded: has_forwarding_headers(headers)
+            || OTHER_PROXY_HEADERS.iter().any(|name| headers.contains_key(*name)),
+        is_http_1_0: request.version() == Version::HTTP_10,
+    })
+}
 
 /// Extractor for the client's network. Behind a trusted proxy, it is taken from the forwarding
 /// headers.
@@ -61,7 +88,7 @@ pub fn resolve_client_ip(peer: IpAddr, headers: &HeaderMap, settings: &ServerSet
         forwarded: header_values(headers, FORWARDED),
         x_forwarded_for: header_values(headers, X_FORWARDED_FOR),
     };
-    client_address(peer, &headers, &trusted_proxies(settings).collect::<Vec<_>>())
+    client_address(peer, &headers, &parse_networks(&settings.trusted_proxies))
 }
 
 /// Returns the request's own host, followed by the hosts that a trusted proxy reports.
@@ -71,7 +98,9 @@ pub(super) fn requested_hosts(request: &Request, settings: &ServerSettings) -> V
     hosts.extend(request.uri().host().map(str::to_owned));
 
     if let Some(ConnectInfo(peer)) = request.extensions().get::<ConnectInfo<SocketAddr>>()
-        && trusted_proxies(settings).any(|network| network.contains(peer.ip().to_canonical()))
+        && parse_networks(&settings.trusted_proxies)
+            .iter()
+            .any(|network| network.contains(peer.ip().to_canonical()))
     {
         let forwarded = header_values(headers, FORWARDED);
         hosts.extend(forwarded_hosts(&forwarded, &header_values(headers, X_FORWARDED_HOST)));
@@ -80,8 +109,8 @@ pub(super) fn requested_hosts(request: &Request, settings: &ServerSettings) -> V
 }
 
 /// Ignores parse errors, because the entries were validated when the settings were loaded.
-fn trusted_proxies(settings: &ServerSettings) -> impl Iterator<Item = Cidr> {
-    settings.trusted_proxies.iter().filter_map(|entry| entry.parse().ok())
+pub(super) fn parse_networks(entries: &[String]) -> Vec<Cidr> {
+    entries.iter().filter_map(|entry| entry.parse().ok()).collect()
 }
 
 /// Returns `true` if the request has been forwarded by a proxy.

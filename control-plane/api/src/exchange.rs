@@ -35,7 +35,7 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
     ("cross-origin-resource-policy", "same-origin"),
     ("permissions-policy", "camera=(), geolocation=(), microphone=(), payment=(), usb=()"),
 ];
-/// The HSTS policy, valid for two years. It is sent only if `public_url` uses HTTPS.
+/// The HSTS policy, valid for two years. It is sent only if `public_url` has a trusted certificate.
 const HSTS: &str = "max-age=63072000; includeSubDomains";
 /// Automatic HTTPS has no certificate for subdomains, which old links may use.
 const ACME_HSTS: &str = "max-age=63072000";
@@ -125,7 +125,7 @@ fn method_label(method: &Method) -> &str {
 
 /// Returns the client's request ID if it is well-formed, so that client and server logs can be
 /// correlated. Otherwise, generates a new ID.
-fn request_id(headers: &HeaderMap) -> String {
+pub(super) fn request_id(headers: &HeaderMap) -> String {
     let is_valid = |id: &&str| {
         (1..=MAX_REQUEST_ID_BYTES).contains(&id.len())
             && id.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
@@ -147,7 +147,7 @@ fn is_cross_site_write(request: &Request) -> bool {
 }
 
 /// Gives every error response a problem details body, and logs any internal cause.
-fn render_problem(mut response: Response, id: &str) -> Response {
+pub(super) fn render_problem(mut response: Response, id: &str) -> Response {
     let status = response.status();
     let problem = match response.extensions_mut().remove::<Problem>() {
         Some(problem) => problem,

@@ -37,7 +37,8 @@ pub fn with_outer_middleware(router: Router, shared: &Arc<Shared>) -> Router {
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))
         .layer(from_fn(compress))
-        .layer(from_fn_with_state(state, handle_base_path))
+        .layer(from_fn_with_state(state.clone(), handle_base_path))
+        .layer(from_fn_with_state(state, crate::plain_http::inspect))
 }
 
 /// Discards the original URI, which may have a trailing slash. `Location` headers and idempotency

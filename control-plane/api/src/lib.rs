@@ -26,7 +26,7 @@
 //!
 //! Before reaching its handler, a request passes through `front` (trailing slashes and
 //! compression), `exchange` (request IDs, errors, headers, logging and `caching`), `cors`,
-//! `admission` (rate and memory limits), `idempotency` and `dry_run`, in that order.
+//! `plain_http`, `admission` (rate and memory limits), `idempotency` and `dry_run`, in that order.
 
 mod admission;
 mod base_path;
@@ -47,9 +47,11 @@ pub mod idempotency;
 pub mod input;
 mod install;
 pub mod limits;
+mod metrics_access;
 pub mod page;
 mod pages;
 mod ping;
+mod plain_http;
 pub mod precondition;
 pub mod problem;
 mod resource;
@@ -64,11 +66,12 @@ pub use console::ConsoleFiles;
 pub use documentation::{openapi, openapi_text};
 pub use front::with_outer_middleware;
 pub use hyperverge_api_types::Timestamp;
+pub use metrics_access::with_metrics_access;
 pub use problem::Problem;
 pub use v1::{convert_upload, issue_local_agent_token};
 
 use axum::Router;
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use hyperverge_control_services::auth::access::AccessTokens;
@@ -129,7 +132,7 @@ impl Api {
     }
 
     fn is_https(&self) -> bool {
-        self.shared.settings().server.public_url.starts_with("https://")
+        self.shared.settings().server.has_trusted_https()
     }
 }
 
@@ -157,6 +160,7 @@ fn with_middleware(api: Api, routes: Router<Api>, request_timeout: Duration) -> 
         .layer(from_fn_with_state(api.clone(), admission::admit))
         .layer(from_fn_with_state(request_timeout, timeout::enforce))
         .layer(CatchPanicLayer::custom(handle_panic))
+        .layer(from_fn(plain_http::enforce))
         .layer(from_fn_with_state(api.clone(), cors::cors))
         .layer(from_fn_with_state(api.clone(), exchange::handle_request))
         .with_state(api)

@@ -17,10 +17,12 @@
 //! |---|---|
 //! | `keys/files.rs` | Reads key files, and creates them on first start |
 //! | `keys/signing.rs`, `keys/seal.rs` | Select the key for signing or encryption |
+//! | `keys/derived.rs` | Derives the setup code and further keys |
 //! | `keys/next.rs` | Replaces the wrapping key while the installation is stopped |
 //! | `startup/known_keys.rs`, `scheduler/src/keys.rs` | Sync with the database at startup and at run time |
 //! | `rotation/` | Implements the `keys` subcommands |
 
+mod derived;
 mod files;
 mod kind;
 mod known;
@@ -30,6 +32,7 @@ pub mod seal;
 mod signing;
 mod texts;
 
+pub use derived::derive_p256_key;
 pub use files::{KeyFileError, OnMissingKey, load, load_fingerprints, read_seeds};
 pub use kind::{KeyKind, Seed, encode_hex_keys};
 pub use known::{Fingerprints, KeyState, KnownKey, UnknownWord};

@@ -5,27 +5,26 @@
 //!
 //! | File | Contents | Lifetime |
 //! |---|---|---|
-//! | `code` | The setup code | Until the first registration |
 //! | `address` | The console URL with the code, for the installer to print | Until the first registration |
+//! | `fingerprint` | The self-signed certificate's fingerprint, or empty if there is a real one | Until the first registration |
 //! | `public-url` | The URL that the owner registered through | After the first registration |
+//! | `no-proxy` | Empty | After the owner registered over TLS without a proxy |
 //! | `agent-token` | The local agent's enrolment token | Until the agent enrols |
 //! | `complete` | Empty | After the token is written, until older keys are restored |
 //! | `agent-failing` | Empty | While `hyperverge one-host` can't keep the agent running |
 //! | `external-database` | Empty | After setup with a database outside `--data` |
 
-use crate::clock;
 use crate::settings::{Settings, parse_origin};
 use hyperverge_platform::atomic_file;
-use rand::RngExt;
-use sha2::{Digest, Sha256};
 use std::fs;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::path::PathBuf;
 
-const SETUP_CODE_FILE: &str = "code";
+const FINGERPRINT_FILE: &str = "fingerprint";
 const SETUP_URL_FILE: &str = "address";
 const PUBLIC_URL_FILE: &str = "public-url";
+const NO_PROXY_MARKER_FILE: &str = "no-proxy";
 const AGENT_TOKEN_FILE: &str = "agent-token";
 const AGENT_FAILING_MARKER_FILE: &str = "agent-failing";
 const COMPLETE_MARKER_FILE: &str = "complete";
@@ -52,21 +51,12 @@ impl SingleHostSetup {
         self.dir.join(SETUP_URL_FILE)
     }
 
-    /// Writes the URL for the first registration. The setup code is reused across restarts.
-    pub fn write_setup_url(&self, public_url: &str) -> io::Result<()> {
-        let code = self
-            .read(SETUP_CODE_FILE)
-            .unwrap_or_else(|| hex::encode(clock::rng().random::<[u8; 16]>()));
+    /// Writes the URL for the first registration, and the fingerprint of the certificate that it
+    /// may present.
+    pub fn write_setup_url(&self, url: &str, fingerprint: &str) -> io::Result<()> {
         self.remove(COMPLETE_MARKER_FILE)?;
-        self.write(SETUP_CODE_FILE, &code)?;
-        self.write(SETUP_URL_FILE, &format!("{}/#setup={code}", public_url.trim_end_matches('/')))
-    }
-
-    /// Returns `true` if `input` matches the setup code. Digests are compared so that timing
-    /// reveals nothing about the code.
-    pub fn verify_setup_code(&self, input: &str) -> bool {
-        let input_digest = Sha256::digest(input.trim().to_ascii_lowercase());
-        self.read(SETUP_CODE_FILE).is_some_and(|code| Sha256::digest(code) == input_digest)
+        self.write(FINGERPRINT_FILE, fingerprint)?;
+        self.write(SETUP_URL_FILE, url)
     }
 
     /// Returns the saved default for `server.public_url`, if any.
@@ -74,7 +64,17 @@ impl SingleHostSetup {
         parse_origin(&self.read(PUBLIC_URL_FILE)?).ok()
     }
 
-    pub fn save_public_url(&self, url: &str) -> io::Result<()> {
+    /// Returns `true` if the saved URL is known to reach the control plane without a proxy.
+    pub(crate) fn is_public_url_direct(&self) -> bool {
+        self.dir.join(NO_PROXY_MARKER_FILE).exists()
+    }
+
+    pub fn save_public_url(&self, url: &str, is_direct: bool) -> io::Result<()> {
+        if is_direct {
+            self.write(NO_PROXY_MARKER_FILE, "")?;
+        } else {
+            self.remove(NO_PROXY_MARKER_FILE)?;
+        }
         self.write(PUBLIC_URL_FILE, url)
     }
 
@@ -88,11 +88,11 @@ impl SingleHostSetup {
         self.dir.join(AGENT_FAILING_MARKER_FILE).exists()
     }
 
-    /// Completes setup by invalidating the setup code and writing the local agent's enrolment
+    /// Completes setup by removing the setup URL and writing the local agent's enrolment
     /// token.
     pub fn complete(&self, agent_token: &str) -> io::Result<()> {
         self.remove(SETUP_URL_FILE)?;
-        self.remove(SETUP_CODE_FILE)?;
+        self.remove(FINGERPRINT_FILE)?;
         self.write(AGENT_TOKEN_FILE, agent_token)?;
         self.write(COMPLETE_MARKER_FILE, "")
     }

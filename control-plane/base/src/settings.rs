@@ -24,6 +24,7 @@ pub mod postgres_tls;
 pub mod postgres_urls;
 mod secret;
 mod secrets;
+mod self_signed;
 pub mod smtp_url;
 mod url_password;
 
@@ -93,19 +94,28 @@ pub struct ServerSettings {
     /// configured.
     #[serde(skip)]
     pub is_url_guessed: bool,
+    /// `public_url` as a plain HTTP URL, while `public_url` presents the self-signed certificate.
+    #[serde(skip)]
+    pub plain_url: Option<String>,
     /// The base URL for links to status pages. Empty means `public_url`.
     pub status_url: String,
-    /// Path of the PEM certificate to use with `tls_key`. If empty, the server uses plain HTTP, for
-    /// use behind a TLS-terminating proxy.
+    /// Path of the PEM certificate to use with `tls_key`. If empty, the server uses a self-signed
+    /// certificate.
     pub tls_cert: String,
     pub tls_key: String,
     /// Networks of the reverse proxies whose `Forwarded` or `X-Forwarded-For` header is trusted.
     pub trusted_proxies: Vec<String>,
+    /// Further networks that may send credentials over plain HTTP.
+    pub plain_http_networks: Vec<String>,
     /// Origins that may call the API from a browser. `*` allows any origin.
     pub cors_origins: Vec<String>,
     /// Custom domains that status pages may use. Each domain serves only its own page. If empty,
     /// any domain is allowed.
     pub page_hosts: Vec<String>,
+    /// Whether custom domains also serve the console and the API.
+    pub console_on_page_hosts: bool,
+    /// Networks that may request `/metrics` directly without a token, besides loopback.
+    pub metrics_networks: Vec<String>,
     /// Whether `/metrics` serves requests forwarded by a reverse proxy.
     pub proxied_metrics: bool,
     /// Directory containing the agent packages that new hosts download.
@@ -284,7 +294,7 @@ pub struct LimitsSettings {
 impl ServerSettings {
     /// Returns the URL under which visitors reach `/status/`, without a trailing slash.
     pub fn status_base_url(&self) -> &str {
-        let url = if self.status_url.is_empty() { &self.public_url } else { &self.status_url };
+        let url = if self.status_url.is_empty() { self.anonymous_url() } else { &self.status_url };
         url.trim_end_matches('/')
     }
 }
@@ -295,12 +305,16 @@ impl Default for ServerSettings {
             listen: "127.0.0.1:4000".into(),
             public_url: "http://127.0.0.1:4000".into(),
             is_url_guessed: false,
+            plain_url: None,
             status_url: String::new(),
             tls_cert: String::new(),
             tls_key: String::new(),
             trusted_proxies: Vec::new(),
+            plain_http_networks: Vec::new(),
             cors_origins: Vec::new(),
             page_hosts: Vec::new(),
+            console_on_page_hosts: false,
+            metrics_networks: Vec::new(),
             proxied_metrics: true,
             agent_packages: "/usr/share/hyperverge/agent-packages".into(),
         }

@@ -1,18 +1,18 @@
 //! Adds the HTTPS listener, and the HTTP listener for challenges and redirects.
 //!
-//! `server.listen` keeps serving, so existing ping URLs, agents and API clients keep working.
+//! `server.listen` keeps serving, so existing ping URLs and agents keep working.
 //!
 //! Every port accepts both TLS and plain HTTP. HSTS applies to all ports of a host, so a browser that
 //! has seen the header opens an old link to `http://host:4000` as `https://host:4000`.
 
 use super::Renewals;
-use super::resolver::Resolver;
-use crate::server::{Listener, PublicListener};
+use super::resolver::{CHALLENGE_PROTOCOL, Resolver};
+use crate::server::{Listener, SelfSigned};
 use anyhow::anyhow;
+use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Redirect, Response};
-use axum::{Extension, Router};
 use http::header::{ACCEPT, FORWARDED, HOST};
 use http::uri::Authority;
 use http::{Method, StatusCode};
@@ -31,18 +31,20 @@ const CHALLENGE_PATH: &str = "/.well-known/acme-challenge/";
 pub(crate) async fn add_listeners(
     main: Listener,
     renewals: &Renewals,
+    self_signed: &Arc<SelfSigned>,
 ) -> anyhow::Result<Vec<Listener>> {
     let settings = renewals.shared.settings();
     let acme = &settings.acme;
     let plain = PlainHttp { shared: renewals.shared.clone(), resolver: renewals.resolver.clone() };
-    let public_router: Router = main.router.clone().layer(Extension(PublicListener));
-    let (_, tls) = watch::channel(Some(renewals.resolver.clone().acceptor()?));
+    let public_router = main.router.clone();
+    let acceptor = self_signed.acceptor(Some(renewals.resolver.clone()), &[CHALLENGE_PROTOCOL]);
+    let (_, tls) = watch::channel(acceptor);
     let challenges = from_fn_with_state(renewals.resolver.clone(), respond_to_challenge);
     let listener = |socket, router: Router, plain_router: Router| Listener {
         socket,
         tls: tls.clone(),
         router: router.layer(challenges.clone()),
-        plain_router: Some(plain_router.layer(challenges.clone())),
+        plain_router: plain_router.layer(challenges.clone()),
     };
     let redirects = public_router.clone().layer(from_fn_with_state(plain.clone(), require_https));
 

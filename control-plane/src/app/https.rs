@@ -2,7 +2,7 @@
 
 use super::tasks::Tasks;
 use crate::acme::{self, Renewals};
-use crate::server::Listener;
+use crate::server::{Listener, SelfSigned};
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
@@ -12,6 +12,7 @@ pub(super) async fn start(
     shared: &Arc<Shared>,
     roles: &Roles,
     main: Listener,
+    self_signed: &Arc<SelfSigned>,
     tasks: &mut Tasks,
 ) -> anyhow::Result<Vec<Listener>> {
     if !roles.contains(Role::Api) {
@@ -23,7 +24,7 @@ pub(super) async fn start(
     }
 
     let renewals = Renewals::load(shared.clone()).await?;
-    let listeners = acme::add_listeners(main, &renewals).await?;
+    let listeners = acme::add_listeners(main, &renewals, self_signed).await?;
     tasks.spawn("acme_lease", acme::keep_lease(shared.clone(), tasks.stop.clone()));
     tasks.spawn("acme", renewals.run(tasks.stop.clone()));
     Ok(listeners)

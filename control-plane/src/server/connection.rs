@@ -19,6 +19,7 @@ use hyper::body::{Frame, Incoming, SizeHint};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
+use hyperverge_control_api::client::Connection;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -36,6 +37,7 @@ const IDLE_TIMEOUTS: IdleTimeouts =
 pub(super) async fn serve<S>(
     stream: S,
     peer: SocketAddr,
+    info: Connection,
     router: Router,
     slot: Arc<ConnectionSlot>,
     stop: CancellationToken,
@@ -46,6 +48,7 @@ pub(super) async fn serve<S>(
     let service = tower::service_fn(move |mut request: http::Request<Incoming>| {
         let request_guard = service_slot.start_request(request.version());
         request.extensions_mut().insert(ConnectInfo(peer));
+        request.extensions_mut().insert(info);
         let router = router.clone();
         let request_slot = service_slot.clone();
         async move {
@@ -217,7 +220,8 @@ mod tests {
         let (client, server) = duplex(1_000);
         let slot = Arc::new(ConnectionLimiter::new(1).acquire().await);
         let peer = SocketAddr::from(([127, 0, 0, 1], 1));
-        tokio::spawn(serve(server, peer, router, slot, CancellationToken::new()));
+        let info = Connection { local: peer, is_tls: false };
+        tokio::spawn(serve(server, peer, info, router, slot, CancellationToken::new()));
         client
     }
 

@@ -147,18 +147,8 @@ pub(super) async fn ready(State(health): State<HealthState>) -> Response {
     response
 }
 
-/// Marks requests from a listener that faces the internet, which must not expose metrics.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct PublicListener;
-
-pub(super) async fn metrics(
-    State(health): State<HealthState>,
-    extensions: http::Extensions,
-) -> Response {
-    if extensions.get::<PublicListener>().is_some() {
-        return StatusCode::NOT_FOUND.into_response();
-    }
-    match health.shared.metrics.render() {
+pub(super) async fn metrics(State(shared): State<Arc<Shared>>) -> Response {
+    match shared.metrics.render() {
         Ok(text) => {
             let content_type = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
             (content_type, text).into_response()

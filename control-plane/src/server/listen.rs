@@ -1,4 +1,4 @@
-//! Accepts TCP connections.
+//! Accepts TCP connections. Every port serves both TLS and plain HTTP.
 //!
 //! axum's built-in accept loop lacks the connection limit and idle timeouts that a public listener
 //! needs (see `connection_limit.rs`).
@@ -7,6 +7,7 @@ use super::connection;
 use super::connection_limit::{ConnectionLimiter, ConnectionSlot};
 use crate::limits::{HTTP_IDLE_TIMEOUT, MAX_HTTP_CONNECTIONS};
 use axum::Router;
+use hyperverge_control_api::client::Connection;
 use hyperverge_platform::open_files;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -27,11 +28,11 @@ const TLS_HANDSHAKE_RECORD: u8 = 0x16;
 /// A bound socket, and what it serves.
 pub(crate) struct Listener {
     pub(crate) socket: TcpListener,
-    /// The TLS configuration for new connections, or `None` for plain HTTP.
-    pub(crate) tls: watch::Receiver<Option<TlsAcceptor>>,
+    /// The TLS configuration for new connections.
+    pub(crate) tls: watch::Receiver<TlsAcceptor>,
     pub(crate) router: Router,
-    /// Serves clients that send plain HTTP to a TLS listener. If `None`, they are disconnected.
-    pub(crate) plain_router: Option<Router>,
+    /// Serves clients that send plain HTTP.
+    pub(crate) plain_router: Router,
 }
 
 /// Serves until `stop` is cancelled, then waits for in-flight requests. The listeners share one
@@ -88,9 +89,9 @@ fn max_connections() -> usize {
 async fn handle_connection(
     stream: TcpStream,
     peer: SocketAddr,
-    tls: Option<TlsAcceptor>,
+    tls: TlsAcceptor,
     router: Router,
-    plain_router: Option<Router>,
+    plain_router: Router,
     slot: Arc<ConnectionSlot>,
     stop: CancellationToken,
 ) {
@@ -98,21 +99,18 @@ async fn handle_connection(
         debug!(%error, "failed to set TCP_NODELAY");
     }
 
-    let Some(tls) = tls else {
-        return connection::serve(stream, peer, router, slot, stop).await;
+    let Ok(local) = stream.local_addr() else { return };
+    let mut first_byte = [0];
+    let Some(Ok(_)) = wait_for_client(stream.peek(&mut first_byte), &slot, &stop).await else {
+        return;
     };
-    if let Some(plain_router) = plain_router {
-        let mut first_byte = [0];
-        let Some(Ok(_)) = wait_for_client(stream.peek(&mut first_byte), &slot, &stop).await else {
-            return;
-        };
-        if first_byte != [TLS_HANDSHAKE_RECORD] {
-            return connection::serve(stream, peer, plain_router, slot, stop).await;
-        }
+    let info = Connection { local, is_tls: first_byte == [TLS_HANDSHAKE_RECORD] };
+    if !info.is_tls {
+        return connection::serve(stream, peer, info, plain_router, slot, stop).await;
     }
 
     match wait_for_client(tls.accept(stream), &slot, &stop).await {
-        Some(Ok(stream)) => connection::serve(stream, peer, router, slot, stop).await,
+        Some(Ok(stream)) => connection::serve(stream, peer, info, router, slot, stop).await,
         Some(Err(error)) => debug!(%error, "TLS handshake failed"),
         None => debug!("TLS handshake timed out"),
     }

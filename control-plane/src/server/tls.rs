@@ -7,6 +7,8 @@ use crate::limits::MAX_CERTIFICATE_FILE_BYTES;
 use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::hosting::Validity;
 use hyperverge_control_core::time::Timestamp;
+use rustls::server::ResolvesServerCert;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls_pki_types::pem::Error::NoItemsFound;
 use rustls_pki_types::pem::{self, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -14,8 +16,6 @@ use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::Read;
 use std::sync::Arc;
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls;
 
 /// An error that occurred while loading the TLS certificate or private key.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub struct Certificate {
     cert_path: String,
     key_path: String,
     digest: [u8; 32],
-    acceptor: TlsAcceptor,
+    key: Arc<CertifiedKey>,
     expires_at: Option<Timestamp>,
 }
 
@@ -65,18 +65,18 @@ impl Certificate {
         let cert_path = settings.tls_cert.clone();
         let key_path = settings.tls_key.clone();
         let digest = hash_files(&cert_path, &key_path);
-        let acceptor = build_acceptor(&cert_path, &key_path)?;
+        let key = load_key_pair(&cert_path, &key_path)?;
         let expires_at = read_expiry(&cert_path);
-        Ok(Some(Self { cert_path, key_path, digest, acceptor, expires_at }))
+        Ok(Some(Self { cert_path, key_path, digest, key, expires_at }))
     }
 
     pub fn expires_at(&self) -> Option<Timestamp> {
         self.expires_at
     }
 
-    /// Returns a TLS acceptor that uses this certificate.
-    pub fn acceptor(&self) -> TlsAcceptor {
-        self.acceptor.clone()
+    /// Returns a resolver that always selects this certificate.
+    pub fn resolver(&self) -> Arc<dyn ResolvesServerCert> {
+        Arc::new(SingleCertAndKey::from(self.key.clone()))
     }
 
     /// Returns `true` if `other` was loaded from different file contents.
@@ -94,9 +94,8 @@ impl Certificate {
             return None;
         }
         self.digest = digest;
-        let acceptor_result = build_acceptor(&self.cert_path, &self.key_path);
-        Some(acceptor_result.map(|acceptor| {
-            self.acceptor = acceptor;
+        Some(load_key_pair(&self.cert_path, &self.key_path).map(|key| {
+            self.key = key;
             self.expires_at = read_expiry(&self.cert_path);
         }))
     }
@@ -146,7 +145,7 @@ fn map_pem_error(
     }
 }
 
-fn build_acceptor(cert_path: &str, key_path: &str) -> Result<TlsAcceptor, TlsError> {
+fn load_key_pair(cert_path: &str, key_path: &str) -> Result<Arc<CertifiedKey>, TlsError> {
     let chain = read_pem(cert_path)
         .and_then(|pem| CertificateDer::pem_slice_iter(&pem).collect::<Result<Vec<_>, _>>())
         .and_then(|chain| if chain.is_empty() { Err(NoItemsFound) } else { Ok(chain) })
@@ -162,18 +161,11 @@ fn build_acceptor(cert_path: &str, key_path: &str) -> Result<TlsAcceptor, TlsErr
         }
     };
 
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let mut config = rustls::ServerConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(TlsError::InvalidKeyPair)?
-        .with_no_client_auth()
-        .with_single_cert(chain, key)
-        .map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => TlsError::KeyMismatch,
-            other => TlsError::InvalidKeyPair(other),
-        })?;
-    config.alpn_protocols = vec![b"http/1.1".to_vec()];
-    Ok(TlsAcceptor::from(Arc::new(config)))
+    let provider = rustls::crypto::ring::default_provider();
+    CertifiedKey::from_der(chain, key, &provider).map(Arc::new).map_err(|error| match error {
+        rustls::Error::InconsistentKeys(_) => TlsError::KeyMismatch,
+        other => TlsError::InvalidKeyPair(other),
+    })
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ pub(crate) const PASSWORD: &str = "correct horse battery";
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
     address: SocketAddr,
+    version: &'static str,
     headers: Vec<(&'static str, String)>,
 }
 
@@ -25,8 +26,14 @@ pub(crate) struct RawResponse {
 
 impl Client {
     pub(crate) fn new(address: SocketAddr) -> Self {
-        let client = Self { address, headers: Vec::new() };
+        let client = Self { address, version: "HTTP/1.0", headers: Vec::new() };
         client.with_header("host", "test").with_header("content-type", "application/json")
+    }
+
+    /// Returns a client that the server can't mistake for a proxy. It can't read chunked responses.
+    pub(crate) fn direct(&self) -> Self {
+        let client = Self { version: "HTTP/1.1", ..self.clone() };
+        client.with_header("host", "localhost").with_header("connection", "close")
     }
 
     /// Adds or replaces a header.
@@ -48,7 +55,8 @@ impl Client {
 
     /// Sends a request, writing the entire body before reading the response, as simple clients do.
     pub(crate) fn send(&self, method: &str, path: &str, body: &[u8]) -> RawResponse {
-        let mut head = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
+        let mut head =
+            format!("{method} {path} {}\r\ncontent-length: {}\r\n", self.version, body.len());
         head.extend(self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")));
         let mut stream = TcpStream::connect(self.address).unwrap();
         stream.write_all(format!("{head}\r\n").as_bytes()).unwrap();

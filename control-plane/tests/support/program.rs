@@ -165,7 +165,9 @@ impl ServerProcess {
 
     /// Sends a GET request and returns the status code and body.
     pub(crate) fn get(&self, path: &str) -> (u16, String) {
-        let response = self.client().get(path);
+        let client =
+            if path.starts_with("/metrics") { self.client().direct() } else { self.client() };
+        let response = client.get(path);
         (response.status, response.body)
     }
 

@@ -26,7 +26,7 @@ fn example_config(keyword: &str, upstream: SocketAddr) -> String {
     block.replace("127.0.0.1:4000", &upstream.to_string())
 }
 
-/// Asserts that a proxy hides `/metrics` and forwards large bodies. `configure` builds the proxy's
+/// Asserts that a proxy doesn't expose `/metrics` and forwards large bodies. `configure` builds the proxy's
 /// command from a directory, a listen address and the upstream address.
 fn assert_proxy_behaviour(configure: fn(&Path, SocketAddr, SocketAddr) -> Command) {
     let site = TestSite::new();
@@ -43,11 +43,10 @@ fn assert_proxy_behaviour(configure: fn(&Path, SocketAddr, SocketAddr) -> Comman
     }
 
     for path in ["/metrics", "/metrics/", "/metrics//", "//metrics", "/metrics/?a"] {
-        // The proxy itself must block these paths, because a request forwarded without extra
-        // headers looks like a direct one.
-        assert_eq!(server.get(path).0, if path == "//metrics" { 404 } else { 200 }, "{path}");
-        assert_eq!(Client::new(address).get(path).status, 404, "{path}");
+        let stranger = Client::new(address).with_header("host", "localhost");
+        assert!(matches!(stranger.get(path).status, 401 | 404), "{path}");
     }
+    assert_eq!(owner.get("/metrics").status, 200);
     assert_eq!(owner.get("/api/v1/metrics/probes").status, 200);
 
     // A maximum-size body must reach the control plane, which rejects its first byte as invalid

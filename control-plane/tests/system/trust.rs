@@ -27,7 +27,7 @@ fn acceptor(identity: &CertifiedKey<KeyPair>) -> TlsAcceptor {
 /// endpoints and the user's token.
 fn create_channels(server: &ServerProcess, webhook_port: u16) -> ([String; 2], String) {
     let user = json!({ "email": "ann@example.com", "password": "correct horse battery staple" });
-    server.post("/auth/register", "", &user);
+    server.client().direct().post("/auth/register", &user).json();
     let token = server.post("/auth/login", "", &user)["access_token"].as_str().unwrap().to_owned();
     let url = format!("https://localhost:{webhook_port}/hook");
     let test_paths = [

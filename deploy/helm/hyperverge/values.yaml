@@ -44,6 +44,11 @@ controlPlane:
     from: ""
   # CIDR ranges from which X-Forwarded-For is trusted, such as your ingress controller's.
   trustedProxies: []
+  # CIDR ranges that may scrape /metrics without an API token, such as your Prometheus pods'.
+  metricsNetworks: []
+  # CIDR ranges that may send tokens to the Service over plain HTTP, besides the ingress. If this release runs discovery
+  # without discovery.url, defaults to all private ranges.
+  plainHttpNetworks: []
   # Environment variables for other control-plane.toml settings, such as HYPERVERGE_RETENTION__RESULTS_DAYS: "30".
   # To read a value from a Secret, use NAME: { secretKeyRef: { name: my-secret, key: my-key } }.
   env: {}
@@ -87,7 +92,7 @@ controlPlane:
     host: ""
     # Secret containing the TLS certificate.
     tlsSecret: ""
-    # Expose /metrics through any Ingress or HTTPRoute, even if `enabled` is false. The endpoint is unauthenticated.
+    # Expose /metrics through any Ingress or HTTPRoute, even if `enabled` is false. Requests need an API token.
     metrics: false
     # Ingress annotations. `hyperverge apply` needs a 32 MiB body size limit, which is set automatically for ingress-nginx.
     annotations: {}

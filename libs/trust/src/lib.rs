@@ -6,10 +6,12 @@
 
 mod ca_file;
 mod explain;
+mod fingerprint;
 mod roots;
 mod verifier;
 
 pub use ca_file::{CaFileError, MAX_CERTIFICATES, PemError, normalise_pem, parse_certificates};
 pub use explain::TlsProblem;
+pub use fingerprint::{Fingerprint, InvalidFingerprint};
 pub use roots::Roots;
 pub use verifier::Verifier;

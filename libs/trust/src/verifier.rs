@@ -1,6 +1,6 @@
 //! Verifies server certificates, including self-signed certificates that are marked as a CA.
 
-use crate::Roots;
+use crate::{Fingerprint, Roots};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{self, CryptoProvider};
@@ -13,21 +13,31 @@ use std::sync::Arc;
 #[derive(Debug, Clone)]
 pub struct Verifier {
     roots: Arc<Roots>,
+    pin: Option<Fingerprint>,
     provider: Arc<CryptoProvider>,
 }
 
 impl Verifier {
     pub fn new(roots: Arc<Roots>) -> Self {
-        Self { roots, provider: Arc::new(crypto::ring::default_provider()) }
+        Self { roots, pin: None, provider: Arc::new(crypto::ring::default_provider()) }
+    }
+
+    /// Also accepts the certificate with this fingerprint, whatever its names and validity period.
+    pub fn with_pin(self, pin: Option<Fingerprint>) -> Self {
+        Self { pin, ..self }
     }
 
     /// Returns a TLS client configuration that uses this verifier.
     pub fn client_config(&self) -> Result<ClientConfig, Error> {
-        Ok(ClientConfig::builder_with_provider(Arc::clone(&self.provider))
+        let mut config = ClientConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_safe_default_protocol_versions()?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(self.clone()))
-            .with_no_client_auth())
+            .with_no_client_auth();
+        if let Some(pin) = self.pin {
+            config.alpn_protocols = vec![b"http/1.1".to_vec(), pin.alpn_protocol()];
+        }
+        Ok(config)
     }
 
     /// Returns `true` if `leaf` has the name and key of a root that may sign for any host.
@@ -54,6 +64,10 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        if self.pin.is_some_and(|pin| pin == Fingerprint::from_certificate(leaf)) {
+            return Ok(ServerCertVerified::assertion());
+        }
+
         let parsed = ParsedCertificate::try_from(leaf)?;
         let algorithms = self.provider.signature_verification_algorithms.all;
         let roots = self.roots.store();
@@ -114,6 +128,20 @@ mod tests {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.not_after = rcgen::date_time_ymd(expiry_year, 1, 1);
         params.self_signed(&KeyPair::generate().expect("a key")).expect("a certificate")
+    }
+
+    #[test]
+    fn pin_accepts_its_certificate_and_trusted_ones() {
+        let [pinned, trusted, unknown] = [2100; 3].map(self_signed_ca);
+        let roots = Roots::default().with_pem(trusted.pem().as_bytes()).expect("roots");
+        let pin = Fingerprint::from_certificate(pinned.der()).to_string().parse().ok();
+        let verifier = Verifier::new(Arc::new(roots)).with_pin(pin);
+        let now = UnixTime::since_unix_epoch(Duration::from_secs(1_800_000_000));
+        let name = ServerName::try_from("a.test").expect("a name");
+
+        let accepted = [pinned, trusted, unknown]
+            .map(|leaf| verifier.verify_server_cert(leaf.der(), &[], &name, &[], now).is_ok());
+        assert_eq!(accepted, [true, true, false]);
     }
 
     #[test]

@@ -48,7 +48,7 @@ class Hosting(FleetCase):
             self.request(path).status
             for path in ("/metrics", "//metrics", "/ops/hv/metrics", "/ops/hvx/ready")
         ]
-        self.assertEqual(statuses, [200, 404, 404, 404])
+        self.assertEqual(statuses, [401, 404, 404, 404])
 
         agent = self.installation.connect_agent("here", {"link.transport": "websocket"})
         self.wait_for_new_result(self.create_monitor("shop"), 10, "a result")

@@ -173,7 +173,7 @@ class Https(FleetCase):
             self.assertEqual(self.get(url).status, 200, url)
         for url in (f"http://{DOMAIN}/ui/", f"http://old-name:{urlsplit(old_ping_url).port}/ui/"):
             self.assertEqual(self.get(url).getheader("location"), f"https://{DOMAIN}/ui/")
-        self.assertEqual(self.get(f"https://{DOMAIN}/metrics").status, 404)
+        self.assertEqual(self.get(f"https://{DOMAIN}/metrics").status, 401)
 
         certificate = self.fetch_certificate()
         with self.installation.control_plane_stopped(kill=True):

@@ -29,7 +29,7 @@ echo 'not TOML' >>/etc/hyperverge/control-plane.toml
 if systemctl reload hyperverge-control-plane; then exit 1; fi
 curl --fail http://127.0.0.1:4000/ready
 """
-SETUP_URL_PATTERN = re.compile(r"http://(\S+)/#setup=(\w+)")
+SETUP_URL_PATTERN = re.compile(r"https://(\S+)/#setup=(\w+)")
 
 
 def strip_build_commands(commands: str) -> str:
@@ -53,8 +53,8 @@ def install(host: Host) -> re.Match[str]:
 
 
 def register(setup_url: re.Match[str]) -> Api:
-    api = Api(setup_url[1])
-    api.call("POST", "auth/register", OWNER_CREDENTIALS | {"setup_code": setup_url[2]})
+    api = Api(setup_url[1], tls=True)
+    api.register(setup_url[2])
     api.log_in()
     wait_for(
         "the own agent",
@@ -100,7 +100,7 @@ def set_up_in_browser(host: Host, setup_url: re.Match[str]) -> Api:
         flush=True,
     )
 
-    api = Api(setup_url[1])
+    api = Api(setup_url[1], tls=True)
     api.log_in()
     return api
 

@@ -179,6 +179,6 @@ def check_rpm(api: Api) -> None:
         output = second_host.shell("rpm --install target/packages/one-host/*.rpm")
         require(
             "the rpm `hyperverge` prints an address",
-            f"http://{second_host.address}:4000/#setup=" in output,
+            f"https://{second_host.address}:4000/#setup=" in output,
             output,
         )

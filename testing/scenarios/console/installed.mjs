@@ -27,7 +27,7 @@ const server = createServer(async (request, response) => {
 await once(server, "listening");
 const url = `http://${GATEWAY}:${server.address().port}/`;
 
-const page = await newPage();
+const page = await newPage({ ignoreHTTPSErrors: true });
 const clickButton = (name) => page.getByRole("button", { name, exact: true }).click();
 const findSetupStep = (name) => page.locator(".step", { has: page.getByRole("heading", { name }) });
 const waitForCompletedStep = (name) =>

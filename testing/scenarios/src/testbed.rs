@@ -125,7 +125,7 @@ impl Testbed {
         }
         testbed.control_plane.start().await?;
         if !setup.without_owner {
-            testbed.client.register().await.context("registering the owner")?;
+            testbed.register_owner().await.context("registering the owner")?;
         }
 
         let replica_client = match setup.deployment {
@@ -143,6 +143,15 @@ impl Testbed {
             testbed.agents.push(agent);
         }
         Ok(testbed)
+    }
+
+    /// Registers the owner, with the setup code if the control plane's public URL requires it.
+    async fn register_owner(&self) -> Result<()> {
+        if self.client.register(None).await.is_err() {
+            let code = self.control_plane.run_command(&["setup-code"], &[]).await?;
+            self.client.register(Some(&code)).await?;
+        }
+        Ok(())
     }
 
     /// Creates a webhook channel and an email channel, and makes the receiver verify webhook

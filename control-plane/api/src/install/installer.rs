@@ -5,8 +5,9 @@ use super::packages::Package;
 use super::scripts::{BOOTSTRAP, Script};
 use super::signing::ScriptKey;
 use crate::Api;
+use hyperverge_control_core::client_address::is_loopback_url;
 use sha2::{Digest, Sha256};
-use url::{Host, Url};
+use url::Url;
 
 /// The information that a host needs to install or upgrade the agent from this control plane.
 #[derive(Debug)]
@@ -23,7 +24,7 @@ impl Installer {
         let package_dir = settings.server.agent_packages.clone();
         let packages = api.agent_packages.list(&package_dir).await;
         Self {
-            url: settings.server.public_url.trim_end_matches('/').to_owned(),
+            url: settings.server.anonymous_url().to_owned(),
             key_id: ScriptKey::current(&api.shared.keys).id(),
             package_dir,
             packages,
@@ -73,7 +74,7 @@ impl Installer {
                  packages. Add them to {package_dir} (`server.agent_packages`)."
             ));
         }
-        is_loopback(url).then(|| {
+        Url::parse(url).is_ok_and(|url| is_loopback_url(&url)).then(|| {
             format!(
                 "Other hosts cannot reach {url}. Set `server.public_url` to a reachable URL, \
                  then generate a new install command."
@@ -84,13 +85,4 @@ impl Installer {
 
 fn shell_quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
-}
-
-fn is_loopback(url: &str) -> bool {
-    Url::parse(url).is_ok_and(|url| match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
-    })
 }

@@ -6,7 +6,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_control_base::keys::{Keys, Seed};
+use hyperverge_control_base::keys::{Keys, Seed, derive_p256_key};
 use p256::ecdsa::signature::Signer;
 use p256::ecdsa::{Signature, SigningKey};
 use sha2::{Digest, Sha256};
@@ -31,10 +31,7 @@ impl ScriptKey {
     }
 
     fn derive(link_seed: &Seed) -> Self {
-        let mut scalar = Sha256::digest([DERIVATION_LABEL, link_seed.as_slice()].concat());
-        // Keep the scalar below the curve's order, and above zero.
-        scalar[0] = (scalar[0] & 0x7f) | 0x40;
-        Self(SigningKey::from_slice(&scalar).expect("the scalar is in range"))
+        Self(derive_p256_key(DERIVATION_LABEL, link_seed))
     }
 
     /// Returns the hex-encoded SHA-256 of the public key.

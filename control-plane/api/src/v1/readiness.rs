@@ -10,7 +10,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::{
     AlertRouting, Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity,
     assess_agent_versions, assess_backup, assess_ephemeral_tokens, assess_fallback, assess_https,
-    assess_muted_monitors, muted_monitors_range,
+    assess_muted_monitors, assess_self_signed, muted_monitors_range,
 };
 use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::objectives::StoredObjective;
@@ -133,8 +133,11 @@ async fn host_items(api: &Api) -> Result<Vec<ReadinessItem>, Problem> {
         is_outdated: status.key_rotated_at > backed_up_at,
         is_keys_only: api.shared.store.dialect() == Dialect::Postgres,
     });
-    let https =
-        assess_https(&settings.server.public_url, api.shared.certificates.borrow().first(), now);
+    let https = if settings.server.plain_url.is_some() && !settings.has_real_certificate() {
+        assess_self_signed()
+    } else {
+        assess_https(&settings.server.public_url, api.shared.certificates.borrow().first(), now)
+    };
     Ok(vec![
         item("https", "HTTPS", "/ui/manual/operations/https", https),
         item("backup", "Recent backup", "/ui/manual/operations/backup#schedule-backups", backup),

@@ -100,7 +100,9 @@ impl Settings {
     /// Returns what the public URL will be once automatic HTTPS, if enabled, has a certificate.
     pub fn final_public_url(&self) -> String {
         let url = &self.server.public_url;
-        if !self.acme.is_enabled() || (url.starts_with("https://") && !self.server.is_url_guessed) {
+        if !self.acme.is_enabled()
+            || (self.server.has_trusted_https() && !self.server.is_url_guessed)
+        {
             return url.clone();
         }
         let path = Url::parse(url).map(|url| url.path().to_owned()).unwrap_or_default();
@@ -113,6 +115,7 @@ impl Settings {
         if self.acme.is_enabled() && self.acme_certificate_path(&self.acme.domain).exists() {
             self.server.public_url = self.final_public_url();
             self.server.is_url_guessed = false;
+            self.server.plain_url = None;
         }
     }
 }

@@ -29,6 +29,7 @@ impl BoundAddresses {
             settings.server.public_url = saved_url.unwrap_or_else(infer_url);
             settings.server.is_url_guessed = true;
         }
+        settings.adopt_self_signed_url();
         settings.adopt_acme_url();
         settings
     }

@@ -131,6 +131,8 @@ fn validate_server_and_link(settings: &Settings, validator: &mut Validator<'_>) 
         "and server.tls_key must be set together",
     );
 
+    validator.require_cidrs(&server.plain_http_networks, "server.plain_http_networks");
+    validator.require_cidrs(&server.metrics_networks, "server.metrics_networks");
     validator.require_cidrs(&server.trusted_proxies, "server.trusted_proxies");
     validator.require(
         server.trusted_proxies.len() <= MAX_TRUSTED_PROXIES,

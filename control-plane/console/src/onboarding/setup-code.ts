@@ -1,6 +1,6 @@
-// Parses the one-time setup code that a single-host installation prints.
+// Parses the one-time setup code that an installation prints.
 
-/** Extracts the code from a URL such as `http://192.0.2.7:4000/#setup=CODE`. */
+/** Extracts the code from a URL such as `https://192.0.2.7:4000/#setup=CODE`. */
 export const setupCodeFromUrl = (url: string): string | undefined =>
   /#setup=([^\s&]+)/.exec(url)?.[1];
 

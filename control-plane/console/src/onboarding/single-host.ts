@@ -13,7 +13,7 @@ function createSessionStorageSignal(key: string): Signal<string> {
 /** The code required to register the first user. Cleared once it is used or rejected. */
 export const setupCode = createSessionStorageSignal("hyperverge-setup-code");
 /**
- * This flag is non-empty after the user registers with a setup code. In that case the agent on the
+ * This flag is non-empty after the user registers on such an installation. In that case the agent on the
  * same host enrols automatically, so the setup guide waits for that agent.
  */
 export const expectsLocalAgent = createSessionStorageSignal("hyperverge-own-agent");

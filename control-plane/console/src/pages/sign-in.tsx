@@ -33,7 +33,7 @@ export const SignIn = (): JSX.Element => <main class="entrance"><Entrance /></ma
 const ProviderButton = ({ methods }: { methods: SignInMethods | undefined }): JSX.Element | null =>
   methods?.provider ? <p><a class="button" href={`${BASE_PATH}/api/v1/auth/oidc/begin`} onClick={rememberPage}>{methods.provider}</a></p> : null;
 
-/** Registers with the code of a one-host installation. After a refusal, the form asks for it. */
+/** Registers with the setup code. After a refusal, the form asks for it. */
 async function registerWithCode(email: string, password: string, code: string, organisation: string): Promise<void> {
   try {
     await register(email, password, code, organisation);
@@ -42,7 +42,6 @@ async function registerWithCode(email: string, password: string, code: string, o
     setupCode.value = "";
     throw new Refused(403, refused.message, [{ field: "setup_code", rule: refused.message }]);
   }
-  expectsLocalAgent.value = "yes";
 }
 
 const OrganisationField = ({ problems }: { problems: Problems }): JSX.Element => (
@@ -52,7 +51,7 @@ const OrganisationField = ({ problems }: { problems: Problems }): JSX.Element =>
 );
 
 const SetupCodeField = ({ problems }: { problems: Problems }): JSX.Element => (
-  <Field label="Setup code" name="setup_code" problems={problems} hint="Paste the setup link shown during installation, or just the code after #setup=.">
+  <Field label="Setup code" name="setup_code" problems={problems} hint="Paste the setup link shown during installation, or the output of hyperverge-control-plane setup-code.">
     <input name="setup_code" autocomplete="off" spellcheck={false} />
   </Field>
 );
@@ -84,6 +83,7 @@ function Entrance(): JSX.Element {
       const organisation = text("organisation").trim();
       if (text("action") === "register") {
         await (needsSetupCode ? registerWithCode(...account, setupCode.value || parseSetupCode(text("setup_code")), organisation) : register(...account, "", organisation));
+        if (methods?.enrols_local_agent) expectsLocalAgent.value = "yes";
       }
       await signIn(...account, text("code"));
       setupCode.value = "";

@@ -11,9 +11,11 @@
 //! The last rule prevents spoofing: most proxies set one of the headers and pass the other through
 //! from the client unchanged.
 
+mod arrival;
 mod header;
 mod network;
 
+pub use arrival::{Arrival, PlainHttpPolicy, is_loopback_url};
 pub use header::forwarded_hosts;
 pub use network::Network;
 

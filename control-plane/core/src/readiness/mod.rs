@@ -49,6 +49,15 @@ fn format_names(names: impl IntoIterator<Item = impl ToString>) -> String {
     }
 }
 
+/// Assesses HTTPS while the public URL uses the self-signed certificate.
+pub fn assess_self_signed() -> Assessment {
+    Assessment::not_ready(
+        "The certificate is self-signed, so browsers show a warning, and ping URLs and status \
+         pages use plain HTTP.",
+        "Set `[acme] domain`. Behind an HTTPS proxy, set `[server] public_url` instead.",
+    )
+}
+
 /// Assesses HTTPS. `certificate` is `None` if the control plane doesn't terminate TLS itself.
 pub fn assess_https(
     public_url: &str,

@@ -12,7 +12,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::{PageSnapshot, StatusPage};
-use hyperverge_control_store::{Store, StoreError, organisations, status_pages};
+use hyperverge_control_store::{Store, StoreError, status_pages};
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::io::Write;
@@ -153,10 +153,7 @@ impl PageCache {
     pub async fn refresh_domains(&self, store: &Store) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let pages = status_pages::names_by_host(&mut tx).await?;
-        let hosts = CustomDomains {
-            pages,
-            organisation_count: organisations::list_ids(&mut tx).await?.len(),
-        };
+        let hosts = CustomDomains { pages };
         *self.custom_domains.write().unwrap_or_else(PoisonError::into_inner) = hosts;
         Ok(())
     }

@@ -1,23 +1,14 @@
 //! Serves status pages on custom domains.
 //!
-//! An editor can enter any domain, including one that other users rely on to reach the control
-//! plane. A page therefore only gets exclusive use of a domain if that can't affect another
-//! organisation:
-//!
-//! | `server.page_hosts` | Organisations | The domain serves |
-//! |---|---|---|
-//! | Includes the domain | Any | Only the page |
-//! | Lists only other domains | Any | Only the control plane |
-//! | Empty | One | Only the page |
-//! | Empty | Several | The page, and all control plane paths except `/` |
-//!
-//! Heartbeat pings and health checks work on every domain.
+//! A custom domain serves only its page, unless the operator sets `server.console_on_page_hosts`.
+//! Heartbeat pings, health checks and agent connections work on every domain.
 
 use super::PageCache;
 use axum::extract::Request;
 use http::Uri;
 use http::uri::PathAndQuery;
 use hyperverge_control_base::settings::ServerSettings;
+use hyperverge_protocol::LINK_PATH;
 use std::collections::BTreeMap;
 
 /// A path that never matches a status page.
@@ -31,7 +22,6 @@ const RESERVED_PATHS: [&str; 3] = ["/metrics", "/monitors", "/ui"];
 pub(super) struct CustomDomains {
     /// Maps each domain to its page's current name, followed by any former names.
     pub(super) pages: BTreeMap<String, Vec<String>>,
-    pub(super) organisation_count: usize,
 }
 
 /// Whether a custom domain serves only its status page, or is shared with the control plane.
@@ -52,8 +42,8 @@ impl CustomDomains {
         // A page cannot take over the console's host.
         let public_url = url::Url::parse(&settings.public_url).ok();
         let console_host = public_url.as_ref().and_then(url::Url::host_str).unwrap_or_default();
-        let is_shared = settings.page_hosts.is_empty() && self.organisation_count > 1;
-        let mode = if is_shared { DomainMode::Shared } else { DomainMode::Exclusive };
+        let mode =
+            if settings.console_on_page_hosts { DomainMode::Shared } else { DomainMode::Exclusive };
         (console_host.trim_end_matches('.') != host).then_some((names.as_slice(), mode))
     }
 }
@@ -110,7 +100,7 @@ fn rewrite_path(path: &str, name: &str, mode: DomainMode) -> Option<String> {
         _ if is_page_path(path, name) => Some(format!("/status{path}")),
         // A proxy that exposes only `/status/` may forward the custom domain as the host.
         _ if status_path.is_some_and(|path| is_page_path(path, name)) => None,
-        _ if is_shared || is_health || path.starts_with("/ping/") => None,
+        _ if is_shared || is_health || path.starts_with("/ping/") || path == LINK_PATH => None,
         _ => Some(NOT_FOUND_PATH.to_owned()),
     }
 }
@@ -157,7 +147,7 @@ mod tests {
                 "{path}"
             );
         }
-        for path in ["/ping/key", "/ping/key/fail", "/ready", "/live", "/health"] {
+        for path in ["/ping/key", "/ping/key/fail", "/ready", "/live", "/health", "/link"] {
             assert_eq!(rewrite_path(path, "store", DomainMode::Exclusive), None, "{path}");
         }
     }

@@ -1,5 +1,6 @@
 //! Tests for HTTP behaviour that proxies, browsers and metrics scrapers rely on.
 
+use crate::support::client::TestSite;
 use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::Signal;
 use std::io::{Read, Write};
@@ -11,7 +12,7 @@ const UNTRUSTED_PROXY_WARNING: &str = "ignoring the Forwarded and X-Forwarded-Fo
 /// Sends a raw request line and headers, and returns the response's lowercased head and its body.
 fn send_raw(server: &ServerProcess, lines: &str) -> (String, Vec<u8>) {
     let mut stream = TcpStream::connect(server.address).unwrap();
-    write!(stream, "{lines}\r\nhost: test\r\nconnection: close\r\n\r\n").unwrap();
+    write!(stream, "{lines}\r\nhost: localhost\r\nconnection: close\r\n\r\n").unwrap();
     let mut response = Vec::new();
     stream.read_to_end(&mut response).unwrap();
     let end = response.windows(4).position(|bytes| bytes == b"\r\n\r\n").unwrap();
@@ -29,6 +30,26 @@ fn health_routes_support_trailing_slash_and_gzip() {
     let (head, body) = send_raw(&server, "GET /metrics HTTP/1.1\r\naccept-encoding: gzip");
     assert!(head.contains("content-encoding: gzip") && head.contains("vary: accept-enc"), "{head}");
     assert!(body.windows(2).any(|bytes| bytes == [0x1f, 0x8b]));
+}
+
+#[test]
+fn metrics_need_an_operator_token_unless_the_request_is_direct() {
+    let site = TestSite::new();
+    let server = site.serve(&[]);
+    let operator = site.create_organisation(&server, "first");
+    let tenant = site.create_organisation(&server, "other");
+    let direct = server.client().direct();
+    let proxied = direct.with_header("x-forwarded-for", "127.0.0.1");
+    let renamed = direct.with_header("host", "monitor.example");
+    let statuses = [&direct, &operator, &tenant, &proxied, &renamed]
+        .map(|client| client.get("/metrics").status);
+    assert_eq!(statuses, [200, 200, 403, 401, 401]);
+    drop(server);
+
+    let server = site.serve(&["server.metrics_networks=127.0.0.0/8"]);
+    let statuses =
+        [proxied, renamed].map(|client| client.with_address(server.address).get("/metrics").status);
+    assert_eq!(statuses, [401, 200]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use crate::support::program::ServerProcess;
 use serde_json::{Value, json};
 
 const HOST: &str = "hyperverge.internal.example.com";
+const SHARE_DOMAINS: &str = "server.console_on_page_hosts=true";
 const PAGES_PATH: &str = "/api/v1/status-pages";
 
 fn page_json(name: &str, host: &str) -> Value {
@@ -20,9 +21,9 @@ fn wait_for_page(server: &ServerProcess, host: &str) -> Client {
 }
 
 #[test]
-fn custom_domain_cannot_shadow_control_plane_routes() {
+fn custom_domain_serves_the_console_only_if_the_operator_allows_it() {
     let site = TestSite::new();
-    let server = site.serve(&[]);
+    let server = site.serve(&[SHARE_DOMAINS]);
     let first_owner = site.create_organisation(&server, "first");
     let other_owner = site.create_organisation(&server, "other");
     let ping_path = first_owner.create_heartbeat_monitor();
@@ -31,10 +32,18 @@ fn custom_domain_cannot_shadow_control_plane_routes() {
     drop(server);
 
     let server = site.serve(&[]);
+    let visitor = wait_for_page(&server, HOST);
+    for path in ["/ui/", "/metrics", "/api/v1/auth/methods", "/status/shop"] {
+        assert_eq!(visitor.get(path).status, 404, "{path}");
+    }
+    let page = page_json("new", "new.example.com");
+    assert_eq!(other_owner.with_address(server.address).post(PAGES_PATH, &page).status, 422);
+    first_owner.with_address(server.address).post(PAGES_PATH, &page).json();
+    drop(server);
+
+    let server = site.serve(&[SHARE_DOMAINS]);
     let visitor = wait_for_page(&server, &format!("{}.:4000", HOST.to_uppercase()));
-    for path in
-        [&ping_path, "/ready", "/live", "/metrics", "/ui/", "/status/shop", "/monitors.json"]
-    {
+    for path in [&ping_path, "/ready", "/live", "/ui/", "/status/shop", "/monitors.json"] {
         assert_eq!(visitor.get(path).status, 200, "{path}");
     }
     assert_eq!(visitor.get("/acknowledge/old").status, server.get("/acknowledge/old").0);
@@ -47,7 +56,7 @@ fn custom_domain_cannot_shadow_control_plane_routes() {
 #[test]
 fn page_hosts_allowlist_restricts_custom_domains() {
     let site = TestSite::new();
-    let server = site.serve(&[]);
+    let server = site.serve(&[SHARE_DOMAINS]);
     let first_owner = site.create_organisation(&server, "first");
     let other_owner = site.create_organisation(&server, "other");
     let ping_path = first_owner.create_heartbeat_monitor();

@@ -1,5 +1,6 @@
 //! Tests for signing in through a reverse proxy, including across reloads and restarts.
 
+use crate::support::client::credentials;
 use crate::support::program::{ServerProcess, TestInstallation};
 use rustix::process::Signal;
 use std::io::{Read, Write};
@@ -38,6 +39,15 @@ fn is_guessing_rate_limited(server: &ServerProcess, email: impl Fn(u32) -> Strin
     })
 }
 
+/// Registers the owner through the proxy, which requires the setup code.
+fn register(installation: &TestInstallation, server: &ServerProcess) {
+    let proxy = server.client().direct().with_header("forwarded", &format!("for={OWNER_IP}"));
+    let mut body = credentials("ann@example.com");
+    assert_eq!(proxy.post("/auth/register", &body).status, 403);
+    body["setup_code"] = installation.run(&["setup-code"], &[], "").stdout.into();
+    proxy.post("/auth/register", &body).json();
+}
+
 fn serve(installation: &TestInstallation) -> ServerProcess {
     let mut command = installation.command(&["serve"]);
     command.env("HYPERVERGE_SERVER__TRUSTED_PROXIES", " ::1 , 127.0.0.0/8");
@@ -51,10 +61,7 @@ fn sign_in_from_known_ip_bypasses_lockout_after_restart() {
         post_credentials(server, "/auth/login", OWNER_IP, "ann@example.com", PASSWORD)
     };
     let server = serve(&installation);
-    assert_eq!(
-        post_credentials(&server, "/auth/register", OWNER_IP, "ann@example.com", PASSWORD),
-        201
-    );
+    register(&installation, &server);
     assert_eq!(sign_in(&server), 200);
     server.signal(Signal::TERM);
     assert_eq!(server.wait_for_exit().0, Some(0));
@@ -84,10 +91,7 @@ fn reload_updates_trusted_proxies() {
 fn owner_recovery_works_while_server_runs() {
     let installation = TestInstallation::new();
     let server = serve(&installation);
-    assert_eq!(
-        post_credentials(&server, "/auth/register", OWNER_IP, "ann@example.com", PASSWORD),
-        201
-    );
+    register(&installation, &server);
 
     // Bind without listening, so that connections are refused and no other process can take the
     // port.

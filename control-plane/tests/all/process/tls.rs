@@ -64,7 +64,7 @@ pub(crate) fn is_ready(server: &ServerProcess, certificate: &CertificateDer<'sta
 }
 
 #[test]
-fn tls_listener_serves_https_and_rejects_plaintext() {
+fn listener_serves_https_and_plain_http() {
     let installation = TestInstallation::new();
     let files = TlsFiles::new(&installation);
     let identity = self_signed();
@@ -79,12 +79,20 @@ fn tls_listener_serves_https_and_rejects_plaintext() {
 
     let server = installation.serve(&[&cert, &key]);
     assert!(is_ready(&server, identity.cert.der()));
+    assert_eq!(server.get("/ready").0, 200);
+}
 
-    let mut plaintext = TcpStream::connect(server.address).unwrap();
-    plaintext.write_all(b"GET /ready HTTP/1.1\r\nhost: localhost\r\n\r\n").unwrap();
-    let mut response = Vec::new();
-    plaintext.read_to_end(&mut response).ok();
-    assert!(!response.starts_with(b"HTTP"), "answered without TLS");
+#[test]
+fn self_signed_certificate_never_changes_for_a_link_key() {
+    let installation = TestInstallation::new();
+    let key = format!("--set=keys.link={}", "07".repeat(32));
+    let _server = installation.serve(&[&key]);
+    let output = installation.run(&["fingerprint", &key], &[], "");
+    assert_eq!(
+        output.stdout.trim(),
+        "62:87:0F:E5:EC:34:31:9E:CC:25:B6:74:94:87:58:D8:2F:38:EB:4E:28:08:87:A2:D9:79:DC:B4:76:7C:15:DB",
+        "clients have pinned this: {output:?}"
+    );
 }
 
 #[test]

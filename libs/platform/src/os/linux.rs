@@ -3,6 +3,7 @@
 use rustix::process::Resource;
 use rustix::time::ClockId;
 use std::io;
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 /// A clock that starts at boot, runs during suspend, and is never stepped.
@@ -26,4 +27,14 @@ pub fn limit_memory(max_bytes: u64) -> io::Result<()> {
     // Some hosts don't allow changing the score.
     std::fs::write("/proc/self/oom_score_adj", "1000").ok();
     super::lower_rlimit(Resource::Data, max_bytes)
+}
+
+/// Returns the router of the default IPv4 route.
+pub fn default_gateway() -> Option<Ipv4Addr> {
+    let routes = std::fs::read_to_string("/proc/net/route").ok()?;
+    routes.lines().find_map(|line| {
+        let fields: Vec<_> = line.split_whitespace().collect();
+        let [_, "00000000", gateway, ..] = fields[..] else { return None };
+        Some(u32::from_str_radix(gateway, 16).ok()?.to_ne_bytes().into())
+    })
 }

@@ -2,6 +2,7 @@
 
 use rustix::time::ClockId;
 use std::io;
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
@@ -30,4 +31,9 @@ pub fn current_executable() -> PathBuf {
 /// Does nothing, because macOS rejects a limit below the address space that it has already reserved.
 pub fn limit_memory(_max_bytes: u64) -> io::Result<()> {
     Ok(())
+}
+
+/// Returns `None`, because the gateway only matters in containers, which run Linux.
+pub fn default_gateway() -> Option<Ipv4Addr> {
+    None
 }

@@ -44,7 +44,7 @@ async fn apply_is_atomic_and_diff_detects_drift() -> Result<()> {
         code: None,
     };
     let client = Client::new(&control_plane.url(), login)?;
-    client.register().await?;
+    client.register(None).await?;
     let token: Value =
         client.post("api-tokens", &json!({ "name": "pipeline", "role": "editor" })).await?;
 

@@ -29,7 +29,7 @@ async fn cli_explains_and_manages_incidents() -> Result<()> {
     control_plane.start().await?;
     let login = Login { email: EMAIL.to_owned(), password: PASSWORD.to_owned(), code: None };
     let client = Client::new(&control_plane.url(), login)?;
-    client.register().await?;
+    client.register(None).await?;
     let token = client.create_enrollment_token(REGION).await?;
     let mut agent = Agent::enrol(&workspace, REGION, &token).await?;
     agent.start()?;

@@ -100,7 +100,7 @@ async fn resources_share_the_standard_verbs() -> Result<()> {
         code: None,
     };
     let client = Client::new(&control_plane.url(), login)?;
-    client.register().await?;
+    client.register(None).await?;
 
     let token: Value =
         client.post("api-tokens", &json!({ "name": "cli", "role": "owner" })).await?;

@@ -4,10 +4,11 @@ use super::setup;
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
-use axum::Json;
 use axum::extract::State;
+use axum::{Extension, Json};
 use http::{HeaderMap, StatusCode};
 use hyperverge_api_types as types;
+use hyperverge_control_core::client_address::Arrival;
 use hyperverge_control_core::people::{Role, email, validate_organisation_name};
 use hyperverge_control_services::auth::password;
 use hyperverge_control_services::auth::throttle::AttemptOrigin;
@@ -35,6 +36,7 @@ pub(super) struct RegisteredAccount {
 pub(super) async fn register(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
+    Extension(arrival): Extension<Arrival>,
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<(StatusCode, Json<RegisteredAccount>), Problem> {
@@ -42,7 +44,7 @@ pub(super) async fn register(
     let email = validate_credentials(&credentials)?;
     let name = organisation_name(credentials.organisation.as_deref())?;
     require_registration_open(&api).await?;
-    setup::require_code(&api, credentials.setup_code.as_deref())?;
+    setup::require_code(&api, &arrival, credentials.setup_code.as_deref())?;
 
     let origin = AttemptOrigin { account: email, network, is_known_network: false };
     api.sign_in_throttle
@@ -52,7 +54,7 @@ pub(super) async fn register(
     let password_hash = api.passwords.hash(credentials.password).await?;
     let owner = create_owner(&api, &origin.account, &password_hash, name).await?;
     api.sign_in_throttle.record_success(&origin);
-    setup::adopt_origin_as_public_url(&api, &headers);
+    setup::adopt_origin_as_public_url(&api, &arrival, &headers);
     info!(user = %owner.id, "owner account registered");
 
     let account = RegisteredAccount {

@@ -94,7 +94,7 @@ fn generate_key() -> String {
 }
 
 fn ping_url(api: &Api, key: &str) -> String {
-    format!("{}/ping/{key}", api.shared.settings().server.public_url)
+    format!("{}/ping/{key}", api.shared.settings().server.anonymous_url())
 }
 
 /// Initialises ping tracking for a heartbeat monitor. Does nothing for other kinds of monitor.

@@ -13,7 +13,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::{PagePassword, StatusPage, renamed_components};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
-use hyperverge_control_store::{StoreError, Table, monitors, references, regions};
+use hyperverge_control_store::{StoreError, Table, monitors, organisations, references, regions};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
@@ -147,7 +147,7 @@ impl TableResource for types::StatusPage {
         if let Some(host) = &row.page.host
             && row.page.host != stored_page.host
         {
-            problems = merge_problems(validate_new_domain(ctx, host)?, problems);
+            problems = merge_problems(validate_new_domain(ctx, host).await?, problems);
         }
         if !problems.is_empty() {
             return Ok(problems);
@@ -179,8 +179,12 @@ impl TableResource for types::StatusPage {
 }
 
 /// Checks that the caller may give `host` to a page. A custom domain stops serving the API, and
-/// other teams may rely on that name, so a team editor can only use domains that the operator lists.
-fn validate_new_domain(ctx: &Context<'_>, host: &str) -> Result<Vec<FieldProblem>, Problem> {
+/// others may rely on that name, so team editors and hosted organisations can only use domains
+/// that the operator lists.
+async fn validate_new_domain(
+    ctx: &mut Context<'_>,
+    host: &str,
+) -> Result<Vec<FieldProblem>, Problem> {
     let settings = ctx.api.shared.settings();
     if ctx.caller.is_team_editor && settings.server.page_hosts.is_empty() {
         return Err(Problem::forbidden(
@@ -188,7 +192,10 @@ fn validate_new_domain(ctx: &Context<'_>, host: &str) -> Result<Vec<FieldProblem
              operator to list the domain in `[server] page_hosts`",
         ));
     }
-    if settings.server.allows_page_host(host) {
+    let needs_listing = settings.server.page_hosts.is_empty()
+        && !settings.server.console_on_page_hosts
+        && organisations::primary_id(ctx.tx).await?.is_some_and(|id| id != ctx.organisation);
+    if !needs_listing && settings.server.allows_page_host(host) {
         return Ok(Vec::new());
     }
     let message = "must be in `[server] page_hosts`; ask the operator to add it";

@@ -5,13 +5,14 @@ pub(super) mod callback;
 use super::cookie;
 use crate::limits::SSO_FLOW_TIMEOUT;
 use crate::{Api, Problem};
-use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Redirect, Response};
+use axum::{Extension, Json};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::HeaderMap;
 use hyperverge_control_base::one_host::SingleHostSetup;
+use hyperverge_control_core::client_address::Arrival;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::OfflineAccess;
 use hyperverge_control_services::auth::oidc::{AuthFlowState, Provider};
@@ -30,21 +31,33 @@ pub(super) struct SignInMethods {
     passwords: bool,
     /// Whether the installation is still waiting for its first user to register.
     first_user: bool,
-    /// Whether the first registration requires the `setup_code` printed by the installation.
+    /// Whether the first registration requires this client to send the `setup_code`.
     needs_setup_code: bool,
+    /// Whether a local agent enrols automatically after the first registration.
+    enrols_local_agent: bool,
 }
 
 /// Returns the available sign-in methods.
 #[utoipa::path(get, path = "/auth/methods", tag = "auth", operation_id = "get_sign_in_methods", security(()),
     responses((status = 200, body = SignInMethods)))]
-pub(super) async fn methods(State(api): State<Api>) -> Result<Json<SignInMethods>, Problem> {
+pub(super) async fn methods(
+    State(api): State<Api>,
+    Extension(arrival): Extension<Arrival>,
+) -> Result<Json<SignInMethods>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let first_user = !organisations::is_installed(&mut tx).await?;
     let settings = api.shared.settings();
-    let needs_setup_code = first_user && SingleHostSetup::detect(&settings).is_some();
+    let needs_setup_code = first_user && super::setup::needs_code(&settings, &arrival);
+    let enrols_local_agent = first_user && SingleHostSetup::detect(&settings).is_some();
     let oidc = &settings.oidc;
     let provider = (!oidc.issuer.is_empty()).then(|| oidc.name.clone());
-    Ok(Json(SignInMethods { provider, passwords: oidc.passwords, first_user, needs_setup_code }))
+    Ok(Json(SignInMethods {
+        provider,
+        passwords: oidc.passwords,
+        first_user,
+        needs_setup_code,
+        enrols_local_agent,
+    }))
 }
 
 /// Redirects the browser to the SSO provider.

@@ -1,7 +1,8 @@
-//! Sets up a single-host installation by inviting the owner and then issuing a token to the local
-//! agent.
+//! Sets up a new installation by inviting the owner and then, on a single host, issuing a token to
+//! the local agent.
 
 use crate::limits::OWNER_POLL_INTERVAL;
+use crate::server::SelfSigned;
 use anyhow::Context;
 use hyperverge_control_api::issue_local_agent_token;
 use hyperverge_control_base::one_host::SingleHostSetup;
@@ -12,12 +13,31 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
-pub(super) async fn invite_owner(shared: &Shared, host: &SingleHostSetup) -> anyhow::Result<()> {
-    if !organisations::is_installed(&mut shared.store.read().await?).await? {
-        let file = host.setup_url_path().display().to_string();
-        host.write_setup_url(&shared.settings().final_public_url()).context(file.clone())?;
-        info!(file, "to create the owner account, open the URL in this file");
+/// Explains how to create the first account. The log omits the code, because logs are often shared.
+pub(super) async fn invite_owner(shared: &Shared, self_signed: &SelfSigned) -> anyhow::Result<()> {
+    if organisations::is_installed(&mut shared.store.read().await?).await? {
+        return Ok(());
     }
+    let settings = shared.settings();
+    let url = settings.final_public_url();
+    let Some(host) = SingleHostSetup::detect(&settings) else {
+        info!(
+            url,
+            "to create the owner account, open the URL and enter the setup code; print the code \
+             with `hyperverge-control-plane setup-code`, using this process's configuration"
+        );
+        return Ok(());
+    };
+
+    let setup_url = format!("{}/#setup={}", url.trim_end_matches('/'), shared.keys.setup_code());
+    let fingerprint = if settings.has_real_certificate() {
+        String::new()
+    } else {
+        self_signed.fingerprint().to_string()
+    };
+    let file = host.setup_url_path().display().to_string();
+    host.write_setup_url(&setup_url, &fingerprint).context(file.clone())?;
+    info!(file, "to create the owner account, open the URL in this file");
     Ok(())
 }
 
