@@ -106,7 +106,7 @@ fn group_flags(command: &CommandHelp) -> Vec<(Vec<String>, Vec<&HelpEntry>)> {
     let mut groups: Vec<(Vec<String>, Vec<&HelpEntry>)> = Vec::new();
     let is_resource = command.subcommands.iter().any(|verb| verb.name == "list");
     for flag in flags_of(command) {
-        if long_name(flag) == "--ca-file"
+        if matches!(long_name(flag), "--ca-file" | "--fingerprint")
             || (is_resource && RESOURCE_FLAGS.contains(&long_name(flag)))
         {
             continue;
