@@ -145,7 +145,7 @@ impl Testbed {
         Ok(testbed)
     }
 
-    /// Registers the owner, with the setup code if the control plane's public URL requires it.
+    /// Registers the owner, with the setup code if a proxy is in front of the control plane.
     async fn register_owner(&self) -> Result<()> {
         if self.client.register(None).await.is_err() {
             let code = self.control_plane.run_command(&["setup-code"], &[]).await?;

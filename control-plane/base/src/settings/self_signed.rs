@@ -19,10 +19,6 @@ impl ServerSettings {
     pub fn has_trusted_https(&self) -> bool {
         self.public_url.starts_with("https://") && self.plain_url.is_none()
     }
-
-    pub fn is_public_url_loopback(&self) -> bool {
-        Url::parse(&self.public_url).is_ok_and(|url| is_loopback_url(&url))
-    }
 }
 
 impl Settings {

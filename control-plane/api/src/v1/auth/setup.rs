@@ -8,12 +8,10 @@ use hyperverge_control_base::settings::{Settings, parse_origin};
 use hyperverge_control_core::client_address::Arrival;
 use tracing::warn;
 
-/// Returns `true` unless the client is on this host, and other hosts aren't meant to reach the
-/// installation. Once they are, a loopback request may come from a proxy that adds no headers.
+/// Returns `true` unless the client is on this host. An all-in-one installation always needs the
+/// code, because its setup URL contains it anyway.
 pub(super) fn needs_code(settings: &Settings, arrival: &Arrival) -> bool {
-    let is_private =
-        SingleHostSetup::detect(settings).is_none() && settings.server.is_public_url_loopback();
-    !(is_private && arrival.is_direct_from_loopback())
+    SingleHostSetup::detect(settings).is_some() || !arrival.is_direct_from_loopback()
 }
 
 pub(super) fn require_code(
