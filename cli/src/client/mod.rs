@@ -547,6 +547,10 @@ fn read_ca_file(file: &Path) -> anyhow::Result<Vec<u8>> {
 /// Explains a TLS failure in parentheses. Returns an empty string for other errors.
 fn tls_hint(error: &reqwest::Error) -> String {
     match TlsProblem::find(error) {
+        Some(TlsProblem::Untrusted | TlsProblem::MarkedAsCa) if pin::selected().is_some() => {
+            " (its certificate doesn't have the expected fingerprint; compare it with the output of \
+             `hyperverge-control-plane fingerprint`)".to_owned()
+        }
         Some(TlsProblem::Untrusted | TlsProblem::MarkedAsCa) => {
             " (its certificate is not trusted; pass it or its CA with --ca-file, or its fingerprint with \
              --fingerprint)".to_owned()

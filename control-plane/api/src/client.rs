@@ -36,6 +36,7 @@ pub(super) fn arrival(request: &Request) -> Option<Arrival> {
     let host = host.or(request.uri().authority().map(|authority| authority.as_str()));
     Some(Arrival {
         peer: peer.ip().to_canonical(),
+        peer_port: Some(peer.port()),
         local: SocketAddr::new(local.ip().to_canonical(), local.port()),
         is_tls,
         host: host.and_then(|host| format!("http://{host}").parse().ok()),

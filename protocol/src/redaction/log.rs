@@ -1,17 +1,39 @@
 //! Redacts the secrets in a job's log.
 
+use super::command_line::redact_command_line;
 use super::fields::span::replace_spans;
 use super::fields::{keys, request};
 use super::row::redactor_for_sample;
 use super::{MASK, redact_response};
 
-/// Redacts `log` like a response. Scripts also print the requests that they send, so the keys in
-/// URLs are redacted too.
+/// The prefixes of HyperVerge's tokens and those of GitHub, GitLab, npm, Slack, Stripe and OpenAI.
+const TOKEN_PREFIXES: [&str; 14] = [
+    "hv_",
+    "hvl_",
+    "hvr1_",
+    "hvt1_",
+    "ghp_",
+    "gho_",
+    "ghs_",
+    "github_pat_",
+    "glpat-",
+    "npm_",
+    "xoxb-",
+    "xoxp-",
+    "sk_",
+    "sk-",
+];
+
+/// Redacts `log` like a response. Scripts also print their commands and requests, so passwords in
+/// arguments, well-known tokens and the keys in URLs are redacted too.
 pub fn redact_log(log: &str) -> String {
     let log = match redactor_for_sample(log.as_bytes()) {
         Some(redactor) => redact_response(&redactor.redact(log, &[log.len()])),
         None => redact_response(log),
     };
+
+    let log: String = log.split_inclusive('\n').map(redact_command_line).collect();
+    let log = redact_tokens(&log);
 
     let is_delimiter = |c: char| c.is_whitespace() || "\"'`<>(),".contains(c);
     let mut output = String::with_capacity(log.len());
@@ -20,6 +42,20 @@ pub fn redact_log(log: &str) -> String {
         let spans =
             if word.contains('/') { request::url_spans(word, keys::is_key) } else { Vec::new() };
         output.push_str(&replace_spans(part, &spans, |_| MASK.to_owned()));
+    }
+    output
+}
+
+fn redact_tokens(log: &str) -> String {
+    let is_delimiter = |c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c);
+    let mut output = String::with_capacity(log.len());
+    for part in log.split_inclusive(is_delimiter) {
+        let word = part.trim_end_matches(is_delimiter);
+        if TOKEN_PREFIXES.iter().any(|prefix| word.starts_with(prefix)) && keys::is_key(word) {
+            output.extend([MASK, &part[word.len()..]]);
+        } else {
+            output.push_str(part);
+        }
     }
     output
 }
@@ -41,6 +77,22 @@ mod tests {
             let fill = |value| template.replace('@', value).replace('\u{1}', "@");
             assert_eq!(redact_log(&fill("k4Jq81LmZx7Pw2Rt9Vy5")), fill(MASK));
             assert_eq!(redact_log(&fill(MASK)), fill(MASK));
+        }
+    }
+
+    #[test]
+    fn passwords_in_commands_and_known_tokens_are_masked() {
+        for (template, secret) in [
+            ("+ tool --password @ --verbose\nfailed", "'two words'"),
+            ("+ curl -u admin:@ https://a.test/", "hunter2"),
+            ("+ /usr/bin/mysqldump -u root -p@ shop", "hunter2"),
+            ("sshpass -p @ ssh -p 22 host", "hunter2"),
+            ("using @, which expired", "hv_k4Jq81LmZx7Pw2Rt9Vy5"),
+            ("+ pg_dump --no-password shop -p 5432 && mkdir -p npm_modules_cache", ""),
+        ] {
+            let expected = template.replace('@', MASK);
+            assert_eq!(redact_log(&template.replace('@', secret)), expected);
+            assert_eq!(redact_log(&expected), expected);
         }
     }
 }

@@ -13,6 +13,7 @@
 //!
 //! To shorten text for a message, use [`excerpt`], which marks the truncation point.
 
+mod command_line;
 mod diagnostics;
 mod encodings;
 mod failure;

@@ -12,6 +12,8 @@ use url::{Host, Url};
 pub struct Arrival {
     /// The connection's remote address, in canonical form.
     pub peer: IpAddr,
+    /// The connection's remote port, unless the request was made within this process.
+    pub peer_port: Option<u16>,
     /// The connection's local address, in canonical form.
     pub local: SocketAddr,
     pub is_tls: bool,
@@ -113,6 +115,7 @@ mod tests {
     fn arrival(peer: &str, host: &str, is_forwarded: bool) -> Arrival {
         Arrival {
             peer: peer.parse().expect("an address"),
+            peer_port: None,
             local: SocketAddr::from(([172, 17, 0, 2], 4000)),
             is_tls: false,
             host: format!("http://{host}").parse().ok(),

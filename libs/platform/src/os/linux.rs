@@ -38,3 +38,27 @@ pub fn default_gateway() -> Option<Ipv4Addr> {
         Some(u32::from_str_radix(gateway, 16).ok()?.to_ne_bytes().into())
     })
 }
+
+/// Returns `true` unless root or this process's user holds the client's end of a loopback TCP
+/// connection. Returns `false` if the system doesn't list its connections.
+pub fn is_other_users_connection(client_port: u16, server_port: u16) -> bool {
+    const ESTABLISHED: &str = "01";
+    let Ok(mut table) = std::fs::read_to_string("/proc/self/net/tcp") else { return false };
+    table += &std::fs::read_to_string("/proc/self/net/tcp6").unwrap_or_default();
+
+    let client_suffix = format!(":{client_port:04X}");
+    let server_suffix = format!(":{server_port:04X}");
+    let mut owners = Vec::new();
+    for line in table.lines() {
+        let fields: Vec<_> = line.split_whitespace().collect();
+        // A closed connection is listed as root's.
+        if let [_, local, remote, ESTABLISHED, _, _, _, uid, ..] = fields[..]
+            && local.ends_with(&client_suffix)
+            && remote.ends_with(&server_suffix)
+        {
+            owners.push(uid);
+        }
+    }
+    let own_uid = rustix::process::geteuid().as_raw().to_string();
+    owners.is_empty() || owners.iter().any(|uid| *uid != "0" && *uid != own_uid)
+}

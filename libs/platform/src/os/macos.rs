@@ -37,3 +37,8 @@ pub fn limit_memory(_max_bytes: u64) -> io::Result<()> {
 pub fn default_gateway() -> Option<Ipv4Addr> {
     None
 }
+
+/// Returns `false`, because macOS doesn't list the owners of connections.
+pub fn is_other_users_connection(_client_port: u16, _server_port: u16) -> bool {
+    false
+}

@@ -11,7 +11,10 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 
 pub(crate) use native::MAX_OPEN_FILES;
-pub use native::{BOOT_CLOCK, boot_id, current_executable, default_gateway, limit_memory};
+pub use native::{
+    BOOT_CLOCK, boot_id, current_executable, default_gateway, is_other_users_connection,
+    limit_memory,
+};
 
 /// Returns this machine's host name, or an empty string if none is set.
 pub fn host_name() -> String {

@@ -6,12 +6,17 @@ use http::header::ORIGIN;
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::settings::{Settings, parse_origin};
 use hyperverge_control_core::client_address::Arrival;
+use hyperverge_platform::os::is_other_users_connection;
 use tracing::warn;
 
-/// Returns `true` unless the client is on this host. An all-in-one installation always needs the
-/// code, because its setup URL contains it anyway.
+/// Returns `true` unless the client is on this host, and could read the code anyway. An all-in-one
+/// installation always needs the code, which is part of its setup URL.
 pub(super) fn needs_code(settings: &Settings, arrival: &Arrival) -> bool {
-    SingleHostSetup::detect(settings).is_some() || !arrival.is_direct_from_loopback()
+    if SingleHostSetup::detect(settings).is_some() || !arrival.is_direct_from_loopback() {
+        return true;
+    }
+    // A proxy that adds no headers looks like a local client, but runs as a user of its own.
+    arrival.peer_port.is_some_and(|port| is_other_users_connection(port, arrival.local.port()))
 }
 
 pub(super) fn require_code(

@@ -3,7 +3,9 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use bytes::Bytes;
-use hyperverge_control_core::correlation::confirmation::{MAX_PER_AGENT, MAX_PER_HOST};
+use hyperverge_control_core::correlation::confirmation::{
+    MAX_PER_AGENT, MAX_PER_HOST, RESERVED_PER_AUDIENCE,
+};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::incident::{IncidentCloseReason, IncidentState};
@@ -265,7 +267,7 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let mut monitors = Vec::new();
-        for index in 0..200 {
+        for index in 0..240 {
             let target = format!("https://host-{index}.example.com/");
             monitors.push(fleet.add_monitor_with_target(&format!("m{index}"), &target).await);
         }
@@ -287,10 +289,12 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         fleet.report(1, rows_for(&same_host_monitors, slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST));
 
-        // The per-agent cap applies across multiple batches.
-        fleet.report(0, rows_for(&monitors[..100], slot + 1, Outcome::Fail)).await;
-        fleet.report(0, rows_for(&monitors[100..], slot + 1, Outcome::Fail)).await;
-        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
+        // The per-agent cap and the team's reserve apply across multiple batches.
+        for batch in monitors.chunks(100) {
+            fleet.report(0, rows_for(batch, slot + 1, Outcome::Fail)).await;
+        }
+        let allowed = MAX_PER_AGENT + RESERVED_PER_AUDIENCE;
+        assert_eq!(fleet.count(COUNT_CONFIRMATIONS).await, i64::from(MAX_PER_HOST + allowed));
         let skipped_counter = &fleet.shared.metrics.confirmations_skipped_total;
         assert_eq!(
             skipped_counter.with_label_values(&["host_cap"]).get(),
@@ -298,7 +302,7 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
         );
         assert_eq!(
             skipped_counter.with_label_values(&["origin_cap"]).get(),
-            200 - u64::from(MAX_PER_AGENT)
+            240 - u64::from(allowed)
         );
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM incidents WHERE paged").await, 0);
     })
