@@ -138,8 +138,8 @@ impl MonitorTemplate {
     }
 }
 
-/// Whoever can add a target chooses the host that receives a template's credentials. Named secrets
-/// are safe, because they are only sent to their allowed hosts.
+/// Any user who can add a target could send the template's credentials to their own host. Named
+/// secrets are safe, because they are only sent to their allowed hosts.
 fn reject_inline_credentials(fields: &Map<String, Value>) -> Result<(), String> {
     let mut resource = Value::from(fields.clone());
     for_each_string(&mut resource, &mut |text| *text = placeholder::literal_text(text));

@@ -5,7 +5,7 @@ use super::fields::names;
 
 /// Short options that take a password, each with the start of its program's name.
 const PASSWORD_OPTIONS: [(&str, &str); 2] = [("sshpass", "-p"), ("redis-cli", "-a")];
-/// The programs whose `-p` option is directly followed by the password.
+/// Database clients that accept a password as `-pPASSWORD`.
 const MYSQL_CLIENTS: [&str; 2] = ["mysql", "mariadb"];
 /// The options of curl that take `user:password`.
 const CURL_USER_OPTIONS: [&str; 4] = ["-u", "-U", "--user", "--proxy-user"];
