@@ -187,3 +187,25 @@ fn neighbours_results_do_not_delay_or_group_alerts_in_one_region() {
         assert!(summary.failed_seeds.is_empty(), "{summary}");
     }
 }
+
+#[test]
+fn silence_of_a_single_alert_does_not_cover_later_failures() {
+    let text = r#"
+        regions = ["eu-west"]
+        monitors = [
+            { name = "first", target = "https://shop.example/first" },
+            { name = "later", target = "https://shop.example/later", copies = 3 },
+        ]
+        faults = [
+            { kind = "status", at = "3m", for = "10m", monitors = ["first"] },
+            { kind = "status", at = "250s", for = "5m", monitors = ["later*"] },
+        ]
+        acknowledgements = [{ at = "245s", channel = "default", whole_group = true, silence = true }]
+    "#;
+
+    let alerts = alerts(&read(text, "silence").unwrap());
+
+    let names_later_monitor =
+        |alert: &NotificationRecord| alert.subjects.iter().any(|name| name.starts_with("later"));
+    assert!(alerts.iter().any(names_later_monitor), "{alerts:#?}");
+}

@@ -201,8 +201,11 @@ impl<'a> Planner<'a> {
     ) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();
         let groupable_entries = candidates.filter(move |(position, candidate)| {
-            let is_notified =
-                candidate.paged && !candidate.resolved && candidate.pending.is_empty();
+            // A silenced incident must not lead a new group, because its silence would cover the rest.
+            let is_notified = candidate.paged
+                && !candidate.resolved
+                && candidate.pending.is_empty()
+                && candidate.suppression.is_none();
             let opens_soon = self.steps[*position] == NotificationStep::OutagePending;
             let can_join = self.current_group(candidate).is_none_or(|group| group.is_low_priority);
             if low_priority {
