@@ -251,6 +251,7 @@ async fn silence_covers_later_member_unless_it_passed_a_check() {
     on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         api.add_failing_monitor("cart", json!({})).await;
+        api.add_failing_monitor("checkout", json!({})).await;
         api.notifications_after(TimeDelta::ZERO).await;
         let lead = api.env.incident_for("cart").await.id;
         api.silence_incident(lead, 120).await;
@@ -269,6 +270,20 @@ async fn silence_covers_later_member_unless_it_passed_a_check() {
 
         api.silence_incident(lead, 180).await;
         assert_eq!(api.notifications_after(60 * MINUTE).await, NO_NOTIFICATIONS);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn silence_of_a_single_alert_does_not_cover_a_later_failure() {
+    on_both_databases(async |store| {
+        let mut api = fixture_with_escalation(store).await;
+        api.add_failing_monitor("cart", json!({})).await;
+        api.notifications_after(TimeDelta::ZERO).await;
+        api.silence_incident(api.env.incident_for("cart").await.id, 120).await;
+
+        api.add_failing_monitor("shop", json!({})).await;
+        assert_eq!(api.notifications_after(MINUTE).await, ["hook opened shop"]);
     })
     .await;
 }
