@@ -18,6 +18,7 @@ pub(crate) use crate::table::table;
 /// that their exit code still reflects their result.
 static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
 static IS_CLEAR_PENDING: AtomicBool = AtomicBool::new(false);
+const MAX_ERROR_LINE_BYTES: usize = 4_000;
 const CLEAR_SCREEN: &str = "\u{1b}[2J\u{1b}[H";
 
 /// Prints `text` without sanitising it or appending a newline.
@@ -154,14 +155,16 @@ pub fn report_error(error: &anyhow::Error) -> ExitCode {
     let client_error = error.downcast_ref::<ClientError>();
     if let Some(ClientError::Problem { title, detail, errors, .. }) = client_error {
         let title = title.as_deref().unwrap_or("Request failed");
-        writeln!(out, "hyperverge: {}: {}", sanitise(title), sanitise(detail)).ok();
+        writeln!(out, "hyperverge: {}: {}", sanitise(title), shorten(&sanitise(detail))).ok();
         for FieldProblem { field, rule } in remaining_errors(detail, errors) {
-            writeln!(out, "  {} {}", sanitise(field), sanitise(rule)).ok();
+            writeln!(out, "  {}", shorten(&sanitise(&format!("{field} {rule}")))).ok();
         }
     } else if let Some(usage_error) = error.downcast_ref::<UsageError>() {
         stderr_line(&format!("error: {usage_error}"));
     } else {
-        writeln!(out, "hyperverge: {}", sanitise_multiline(&format!("{error:#}"))).ok();
+        let text = sanitise_multiline(&format!("{error:#}"));
+        let lines = Vec::from_iter(text.split('\n').map(shorten));
+        writeln!(out, "hyperverge: {}", lines.join("\n")).ok();
     }
 
     if let Some(examples) = error.downcast_ref::<Examples>() {
@@ -173,6 +176,16 @@ pub fn report_error(error: &anyhow::Error) -> ExitCode {
     }
     let fallback_code = if error.is::<crate::malformed::MalformedFileError>() { 5 } else { 1 };
     ExitCode::from(client_error.map_or(fallback_code, exit_code_for))
+}
+
+/// Removes the middle of a line that quotes a huge input.
+fn shorten(line: &str) -> String {
+    if line.len() <= MAX_ERROR_LINE_BYTES {
+        return line.to_owned();
+    }
+    let head = line.floor_char_boundary(MAX_ERROR_LINE_BYTES / 4);
+    let tail = line.ceil_char_boundary(line.len() - MAX_ERROR_LINE_BYTES / 4);
+    format!("{}…{}", &line[..head], &line[tail..])
 }
 
 /// Returns the field errors that the `detail` message doesn't already mention. `detail` usually
@@ -234,6 +247,13 @@ mod tests {
     fn sanitise_removes_bidirectional_controls() {
         let text = "a\u{202e}b\u{2067}c\u{200f}שלום";
         assert_eq!([sanitise(text), sanitise_multiline(text)], ["a b c שלום"; 2]);
+    }
+
+    #[test]
+    fn long_error_keeps_its_start_and_end() {
+        let line = shorten(&format!("api.yaml:1: {} is too long", "é".repeat(1_000_000)));
+        assert!(line.len() < MAX_ERROR_LINE_BYTES);
+        assert!(line.starts_with("api.yaml:1: é") && line.ends_with("é is too long"), "{line}");
     }
 
     #[test]

@@ -178,6 +178,25 @@ impl Client {
         &self.base_url
     }
 
+    /// Returns the URL that visitors can open without a warning about a self-signed certificate.
+    pub(crate) fn anonymous_url(&self) -> String {
+        let session_pin = match &self.auth {
+            AuthMethod::StoredSession(file) => {
+                read_tokens(file).ok().and_then(|tokens| tokens.pin())
+            }
+            _ => None,
+        };
+        let has_port = url::Url::parse(&self.base_url).is_ok_and(|url| url.port().is_some());
+        if has_port && pin::selected().or(session_pin).is_some() {
+            return self.base_url.replacen("https://", "http://", 1);
+        }
+        self.base_url.clone()
+    }
+
+    pub(crate) fn uses_api_token(&self) -> bool {
+        matches!(self.auth, AuthMethod::ApiToken(_))
+    }
+
     /// Signs in and stores the tokens in `file`.
     pub async fn sign_in(&self, login: &Login, file: &TokenFile) -> Result<(), ClientError> {
         let path = "/auth/login";

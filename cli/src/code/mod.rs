@@ -107,6 +107,11 @@ async fn preview(files: PlanArgs, allow_unset: bool) -> Result<ExitCode> {
         (plan, outcome)
     };
     plan.report(&outcome, files.output)?;
+    if outcome.result.ignores_secrets {
+        print::stderr_line(
+            "Secrets, including keys in URLs, weren't compared. That needs the editor role.",
+        );
+    }
     Ok(if outcome.result.items.is_empty() {
         ExitCode::SUCCESS
     } else {

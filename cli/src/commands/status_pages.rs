@@ -70,8 +70,10 @@ impl Resource for StatusPage {
     }
 
     async fn print_created(client: &Client, response: &Value) -> Result<()> {
-        let Self { name, published, .. } = decode_and_warn(response)?;
-        print::line(&format!("{}/status/{name}", client.base_url()));
+        let Self { name, published, password, .. } = decode_and_warn(response)?;
+        let url =
+            if password.is_some() { client.base_url().to_owned() } else { client.anonymous_url() };
+        print::line(&format!("{url}/status/{name}"));
         if let Some(domain) = response["host"].as_str() {
             print::stderr_line(&format!("Custom domain: {domain}"));
         }

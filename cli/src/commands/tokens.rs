@@ -6,7 +6,7 @@ use crate::print::{self, display_or_empty, row};
 use crate::resource::{
     Definition, Flag, Resource, ResourceArg, StandardVerbs, Verb, parse, run_action,
 };
-use crate::session::decode_response;
+use crate::session::{client, decode_response};
 use crate::teams;
 use anyhow::Result;
 use clap::Subcommand;
@@ -42,7 +42,7 @@ impl Resource for ApiToken {
         ],
         verb_aliases: &[(Verb::Delete, "revoke")],
         flags: &[FLAGS],
-        deleted_message: "revoked",
+        deleted_message: "revoked, with any tokens and invitations that it created",
         ..Definition::DEFAULT
     };
 
@@ -100,7 +100,15 @@ impl TokensCommand {
         match self {
             Self::Standard(verb) => verb.run().await,
             Self::TakeOver(selector) => {
-                run_action::<ApiToken>(&selector, Some("take-over"), "you now own this token").await
+                run_action::<ApiToken>(&selector, Some("take-over"), "you now own this token")
+                    .await?;
+                if client()?.uses_api_token() {
+                    print::stderr_line(
+                        "If another token created it, it still ends with that token. To separate \
+                         them, run this command after `hyperverge login`.",
+                    );
+                }
+                Ok(())
             }
         }
     }

@@ -172,14 +172,15 @@ async fn plan(client: &Client, monitor: &Selected, wanted: Option<i64>) -> Resul
             Some(position.ok_or_else(|| not_found(&detail))?)
         }
     };
-    let Some(position) = position else { return Ok(None) };
+    let later_count = position.unwrap_or(revisions.len()).saturating_sub(1);
     let replaces_secret =
         |item: &Value| !item["actor"].is_null() && !item["changes"]["secrets"].is_null();
     ensure!(
-        wanted.is_some() || !revisions[..position - 1].iter().any(replaces_secret),
-        "the latest edit of {name} only replaced a secret, whose old value isn't stored. Enter it \
+        wanted.is_some() || !revisions[..later_count].iter().any(replaces_secret),
+        "the latest edit of {name} only replaced a secret, such as a key in its URL, whose old value isn't stored. Enter it \
          with `hyperverge monitors edit`, or choose an earlier revision with --to"
     );
+    let Some(position) = position else { return Ok(None) };
 
     let target = &revisions[position];
     ensure!(

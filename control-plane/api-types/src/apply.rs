@@ -88,6 +88,10 @@ pub struct ApplyResult<C = AppliedChange, R = AppliedResource> {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub truncated: bool,
+    /// True for a viewer's dry run, which doesn't report changes to secrets, such as a key in a URL.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub ignores_secrets: bool,
     /// The stored resources in request order, including unchanged ones. Present only with
     /// `return_resources`, if the changes were applied. Maintenance windows that have already ended
     /// aren't stored.

@@ -8,7 +8,7 @@ use crate::{Problem, client};
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
-use http::header::{ACCEPT, AUTHORIZATION, COOKIE, SET_COOKIE};
+use http::header::{ACCEPT, AUTHORIZATION, COOKIE, ORIGIN, SET_COOKIE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use hyperverge_api_types::HTTPS_URL_HEADER;
 use hyperverge_control_base::settings::Settings;
@@ -80,7 +80,9 @@ pub(super) async fn inspect(
 ) -> Response {
     let Some(arrival) = client::arrival(&request) else { return next.run(request).await };
     let settings = shared.settings();
-    let is_tls = arrival.is_tls;
+    // A proxy may terminate TLS without saying so, but browsers send the page's origin.
+    let origin = request.headers().get(ORIGIN);
+    let is_tls = arrival.is_tls || origin.is_some_and(|url| url.as_bytes().starts_with(b"https:"));
     let mut https_url = None;
     if !arrival.may_carry_credentials(&policy(&settings)) {
         let unencrypted = Unencrypted::new(&arrival, &request, &settings);

@@ -152,6 +152,8 @@ discovery:
   tokenSecret: ""
   # Control plane URL. Defaults to the control plane in this release.
   url: ""
+  # Output of `hyperverge-control-plane fingerprint`. Without it, discovery uses an HTTPS controlPlane.publicUrl.
+  fingerprint: ""
   # Resource kinds to discover and grant list access to. Defaults to Ingress, HTTPRoute and Service.
   kinds: []
   # Namespaces to search and grant access to. Defaults to all namespaces.

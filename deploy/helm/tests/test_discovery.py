@@ -9,10 +9,9 @@ from test_network import allowed_peers, ip_block_yaml
 DISCOVERY_DEPLOYMENT = "Deployment/hv-discovery"
 
 
-def render_with_discovery(discovery="", values=""):
-    return render_chart(
-        f"{values}\ndiscovery: {{ enabled: true, source: prod, tokenSecret: api, {discovery} }}"
-    )
+def render_with_discovery(discovery="", values="", fingerprint="ab"):
+    required = f"enabled: true, source: prod, tokenSecret: api, fingerprint: '{fingerprint}'"
+    return render_chart(f"{values}\ndiscovery: {{ {required}, {discovery} }}")
 
 
 def rbac_permissions(objects):
@@ -64,6 +63,7 @@ class Discovery(unittest.TestCase):
         objects = render_with_discovery(
             "url: 'https://a.example'",
             "controlPlane: { enabled: false }\nauthorities: { secret: ca }",
+            fingerprint="",
         )
         expected = {
             "HYPERVERGE_URL": "https://a.example",
@@ -71,6 +71,17 @@ class Discovery(unittest.TestCase):
             "HYPERVERGE_CA_FILE": "/etc/hyperverge-authorities/ca.crt",
         }
         self.assertEqual(env_vars(all_containers(objects[DISCOVERY_DEPLOYMENT])[0]), expected)
+
+    def test_token_only_crosses_listed_networks_without_tls(self):
+        for fingerprint, control_plane, expected in (
+            ("ab", "", "https://hv-control-plane."),
+            ("", "publicUrl: 'https://a.example'", "https://a.example"),
+            ("", "plainHttpNetworks: [10.1.0.0/16]", "http://hv-control-plane."),
+        ):
+            objects = render_with_discovery("", f"controlPlane: {{ {control_plane} }}", fingerprint)
+            variables = env_vars(all_containers(objects[DISCOVERY_DEPLOYMENT])[0])
+            self.assertTrue(variables["HYPERVERGE_URL"].startswith(expected), variables)
+            self.assertEqual(variables.get("HYPERVERGE_FINGERPRINT", ""), fingerprint)
 
     def test_restricted_ingress_still_allows_discovery(self):
         objects = render_with_discovery(

@@ -45,14 +45,14 @@ class Network(unittest.TestCase):
             )
             self.assertEqual(variables.get("HYPERVERGE_SERVER__PROXIED_METRICS"), expected)
 
-    def test_only_listed_networks_and_discovery_are_exempt_from_tokens_and_https(self) -> None:
-        discovery = "discovery: { enabled: true, source: eu, tokenSecret: api }"
+    def test_only_listed_networks_are_exempt_from_tokens_and_https(self) -> None:
+        discovery = "discovery: { enabled: true, source: eu, tokenSecret: api, fingerprint: ab }"
         for values, name, expected in (
             ("", "METRICS", ""),
             ("", "PLAIN_HTTP", ""),
             ("controlPlane: { metricsNetworks: [10.1.0.0/16] }", "METRICS", "10.1.0.0/16"),
             ("controlPlane: { plainHttpNetworks: [10.1.0.0/16] }", "PLAIN_HTTP", "10.1.0.0/16"),
-            (discovery, "PLAIN_HTTP", "10.0.0.0/8"),
+            (discovery, "PLAIN_HTTP", ""),
         ):
             container = all_containers(render_chart(values)["StatefulSet/hv-control-plane"])[0]
             networks = env_vars(container).get(f"HYPERVERGE_SERVER__{name}_NETWORKS", "")

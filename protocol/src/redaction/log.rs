@@ -39,8 +39,11 @@ pub fn redact_log(log: &str) -> String {
     let mut output = String::with_capacity(log.len());
     for part in log.split_inclusive(is_delimiter) {
         let word = part.trim_end_matches(is_delimiter);
-        let spans =
-            if word.contains('/') { request::url_spans(word, keys::is_key) } else { Vec::new() };
+        let spans = if word.contains('/') {
+            request::url_spans(word, keys::is_path_key)
+        } else {
+            Vec::new()
+        };
         output.push_str(&replace_spans(part, &spans, |_| MASK.to_owned()));
     }
     output

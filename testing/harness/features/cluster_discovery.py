@@ -121,6 +121,7 @@ class DiscoveryScenarios:
                 "enabled": True,
                 "source": release,
                 "tokenSecret": "a",
+                "fingerprint": "ab",
                 "namespaces": namespaces,
             }
         }

@@ -191,7 +191,7 @@ impl FieldFormat {
         match self {
             Self::Secret if text.is_empty() => Vec::new(),
             Self::Secret => vec![Span::new(0..text.len(), PathHash::ROOT)],
-            Self::Url => request::url_spans(text, keys::is_key),
+            Self::Url => request::url_spans(text, keys::is_path_key),
             Self::WebhookUrl => request::url_spans(text, keys::is_webhook_key),
             Self::SecretPathUrl => span_after_host(text).into_iter().collect(),
             Self::ProxyUrl => proxy_password_span(text).into_iter().collect(),

@@ -68,12 +68,7 @@ spec:
           {{- $_ := set $env "HYPERVERGE_LINK__ADVERTISE" (join "," $advertise) }}
           {{- with $plane.trustedProxies }}{{ $_ := set $env "HYPERVERGE_SERVER__TRUSTED_PROXIES" (join "," .) }}{{ end }}
           {{- with $plane.metricsNetworks }}{{ $_ := set $env "HYPERVERGE_SERVER__METRICS_NETWORKS" (join "," .) }}{{ end }}
-          {{- /* Discovery sends its token to the Service over plain HTTP, from a pod whose address is unknown. */}}
-          {{- $hasLocalDiscovery := and (.Values.discovery).enabled (not (.Values.discovery).url) }}
-          {{- $privateNetworks := list "10.0.0.0/8" "100.64.0.0/10" "172.16.0.0/12" "192.168.0.0/16" "fc00::/7" }}
-          {{- with $plane.plainHttpNetworks | default (and $hasLocalDiscovery $privateNetworks) }}
-          {{- $_ := set $env "HYPERVERGE_SERVER__PLAIN_HTTP_NETWORKS" (join "," .) }}
-          {{- end }}
+          {{- with $plane.plainHttpNetworks }}{{ $_ := set $env "HYPERVERGE_SERVER__PLAIN_HTTP_NETWORKS" (join "," .) }}{{ end }}
           {{- /* Hides /metrics behind any proxy, including routes outside this chart. */}}
           {{- if not $plane.ingress.metrics }}{{ $_ := set $env "HYPERVERGE_SERVER__PROXIED_METRICS" "false" }}{{ end }}
           {{- range $name, $secret := dict "HYPERVERGE_DATABASE__URL" $plane.database.secret "HYPERVERGE_MAIL__SMTP_URL" $plane.mail.secret }}

@@ -17,7 +17,18 @@
 {{- /* The CLI uses a different variable for CA certificates. */}}
 {{- $env := dict "HYPERVERGE_TLS__CA_FILE" nil }}
 {{- if $authorities }}{{ $_ := set $env "HYPERVERGE_CA_FILE" "/etc/hyperverge-authorities/ca.crt" }}{{ end }}
-{{- $_ := set $env "HYPERVERGE_URL" ($discovery.url | default (printf "http://%s-control-plane.%s.svc:4000" .Release.Name .Release.Namespace)) }}
+{{- $plane := .Values.controlPlane | default dict }}
+{{- $service := printf "%s-control-plane.%s.svc:4000" .Release.Name .Release.Namespace }}
+{{- $url := $discovery.url }}
+{{- if $url }}
+{{- else if $discovery.fingerprint }}{{ $url = printf "https://%s" $service }}
+{{- else if $plane.plainHttpNetworks }}{{ $url = printf "http://%s" $service }}
+{{- else if hasPrefix "https://" ($plane.publicUrl | default "") }}{{ $url = $plane.publicUrl }}
+{{- else }}
+{{- fail "discovery sends its API token over HTTPS; set discovery.fingerprint to the output of `hyperverge-control-plane fingerprint` in a control plane pod" }}
+{{- end }}
+{{- $_ := set $env "HYPERVERGE_URL" $url }}
+{{- with $discovery.fingerprint }}{{ $_ := set $env "HYPERVERGE_FINGERPRINT" . }}{{ end }}
 {{- $_ := set $env "HYPERVERGE_TOKEN" (dict "secretKeyRef" (dict "name" (toString $discovery.tokenSecret) "key" "token")) }}
 {{- range $key, $value := $discovery.env }}{{ $_ := set $env $key $value }}{{ end }}
 apiVersion: apps/v1

@@ -1,6 +1,6 @@
 //! Recognises API keys by their shape, for places where no field name marks them as secret.
 //!
-//! A random ID, such as a UUID, can't be told apart from a key, so it counts as one.
+//! Some APIs use UUIDs as keys, so a UUID's position decides whether it is an ID.
 
 use super::{MARKER, names};
 use crate::placeholders::expand_template;
@@ -27,6 +27,66 @@ const MIN_WORD_BYTES: usize = 3;
 /// Maximum number of consecutive consonants in a typical word.
 const MAX_CONSONANTS_IN_WORD: usize = 3;
 
+/// Path segments that usually precede a key, although they aren't sensitive field names.
+const KEY_PARENTS: [&str; 14] = [
+    "api",
+    "calendar",
+    "feed",
+    "heartbeat",
+    "hook",
+    "ical",
+    "invitation",
+    "invite",
+    "ping",
+    "push",
+    "rpc",
+    "share",
+    "trigger",
+    "webhook",
+];
+/// Extensions of files whose names often contain a hash of their content.
+const ASSET_EXTENSIONS: [&str; 11] =
+    ["css", "gif", "ico", "jpeg", "jpg", "js", "mjs", "png", "svg", "webp", "woff2"];
+
+/// Returns `true` if `value` is a UUID, a ULID or a MongoDB object ID.
+pub(super) fn is_id(value: &str) -> bool {
+    let is_hex_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_ulid_digit = |c: char| c.is_ascii_digit() || c.is_ascii_uppercase();
+    match value.len() {
+        24 => is_hex_digits(value),
+        26 => value.starts_with("01") && value.chars().all(is_ulid_digit),
+        _ => {
+            value.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+                && value.split('-').all(is_hex_digits)
+        }
+    }
+}
+
+/// Returns `true` for a parameter such as `id=<UUID>` or `orderId=<UUID>`.
+pub(super) fn is_id_parameter(name: &str, value: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    is_id(value) && name.ends_with("id") && !names::is_secret(&name)
+}
+
+/// Returns `true` if a path segment is an API key. `parent` is the previous segment.
+pub fn is_path_key(parent: &str, segment: &str) -> bool {
+    let (stem, extension) = segment.rsplit_once('.').unwrap_or((segment, ""));
+    let is_resource =
+        ASSET_EXTENSIONS.contains(&extension) || (is_id(stem) && is_collection(parent));
+    !is_resource && is_key(segment)
+}
+
+/// Returns `true` if a path segment says what the next one identifies, as `orders` does.
+fn is_collection(segment: &str) -> bool {
+    let words = names::split_words(segment);
+    let precedes_key = |word: &String| KEY_PARENTS.contains(&word.trim_end_matches('s'));
+    !words.is_empty()
+        && segment.chars().all(|c| c.is_ascii_alphabetic() || "-_".contains(c))
+        && !words.iter().any(precedes_key)
+        && !names::is_secret(segment)
+        && !is_key(segment)
+}
+
 /// Returns `true` if `value` contains a generated key, or is the marker that replaces a key.
 /// Placeholders are ignored.
 pub fn is_key(value: &str) -> bool {
@@ -43,9 +103,9 @@ pub fn is_key(value: &str) -> bool {
         || runs.any(|run| is_generated(run, MAX_RUN_BYTES_PER_JOIN))
 }
 
-/// Like [`is_key`], but for a segment of a webhook's path. The path is often the webhook's only
+/// Like [`is_path_key`], but for a webhook. The path is often the webhook's only
 /// credential, so a readable segment such as `my-alerts-hook-2027` counts too.
-pub fn is_webhook_key(segment: &str) -> bool {
+pub fn is_webhook_key(_parent: &str, segment: &str) -> bool {
     let has_digit = segment.contains(|c: char| c.is_ascii_digit());
     is_key(segment) || (segment.len() >= MIN_KEY_BYTES && (has_digit || is_mixed_case(segment)))
 }

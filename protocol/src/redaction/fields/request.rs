@@ -25,7 +25,7 @@ pub fn document_spans(text: &str) -> Vec<Span> {
 }
 
 /// Returns the spans of the secrets in a URL's path and query, sorted by position.
-pub fn url_spans(url: &str, is_path_key: fn(&str) -> bool) -> Vec<Span> {
+pub fn url_spans(url: &str, is_path_key: fn(&str, &str) -> bool) -> Vec<Span> {
     let path_end = url.find(['?', '#']).unwrap_or(url.len());
     let host_start = url.find("://").map_or(0, |index| index + 3).min(path_end);
     let mut offset =
@@ -35,19 +35,21 @@ pub fn url_spans(url: &str, is_path_key: fn(&str) -> bool) -> Vec<Span> {
     // the key. The API's version doesn't.
     let mut location = PathHash::ROOT.child("path");
     let mut spans = Vec::new();
+    let mut parent = "";
     for segment in url[offset..path_end].split_inclusive(['/', ';']) {
         let name = segment.trim_end_matches(['/', ';']);
         if let Some((name, value)) = name.split_once('=').filter(|(name, _)| names::is_secret(name))
         {
             let start = offset + name.len() + 1;
             spans.push(Span::new(start..start + value.len(), location.child(name)));
-        } else if is_path_key(name) {
+        } else if is_path_key(parent, name) {
             spans.push(Span::new(offset..offset + name.len(), location));
             location = location.child(MARKER);
         } else if !is_version(name) {
             location = location.child(name);
         }
         offset += segment.len();
+        parent = name;
     }
     spans.retain(|span| !span.range.is_empty());
 
@@ -66,7 +68,8 @@ fn pair_spans(text: &str, offset: usize, path: PathHash) -> Vec<Span> {
     let mut start = offset;
     for part in text.split_inclusive(['&', ';']) {
         let pair = part.trim_end_matches(['&', ';']).trim_end();
-        if let Some(name_len) = key_offset(pair, &['=']) {
+        let is_id = pair.split_once('=').is_some_and(|(name, id)| keys::is_id_parameter(name, id));
+        if !is_id && let Some(name_len) = key_offset(pair, &['=']) {
             let place = path.child(pair[..name_len].trim_end_matches('='));
             key_spans.push(Span::new(start + name_len..start + pair.len(), place));
         }
@@ -88,13 +91,15 @@ fn text_spans(text: &str, is_json_escaped: bool) -> Vec<Span> {
         }
 
         if token.contains("://") {
-            for span in url_spans(token, keys::is_key) {
+            for span in url_spans(token, keys::is_path_key) {
                 key_spans.push(Span::new(
                     start + span.range.start..start + span.range.end,
                     PathHash::ROOT,
                 ));
             }
-        } else if let Some(name_len) = key_offset(token, &['=', ':']) {
+        } else if let Some(name_len) = key_offset(token, &['=', ':'])
+            && !keys::is_id(&token[name_len..])
+        {
             key_spans.push(Span::new(start + name_len..end, PathHash::ROOT));
         }
     }
@@ -162,8 +167,36 @@ mod tests {
             "/v3/@",
         ] {
             let url = template.replace('@', KEY);
-            let redacted = redact_spans(&url, &url_spans(&url, keys::is_key));
+            let redacted = redact_spans(&url, &url_spans(&url, keys::is_path_key));
             assert_eq!(redacted, template.replace('@', MARKER));
+        }
+    }
+
+    #[test]
+    fn position_decides_whether_an_id_is_a_key() {
+        for id in [
+            "550e8400-e29b-41d4-a716-446655440011",
+            "507f1f77bcf86cd799439011",
+            "01ARZ3NDEKTSV4RRFFQ69G5FAV",
+        ] {
+            for (template, is_hidden) in [
+                ("/v1/products/@/reviews", false),
+                ("/line-item/@.json", false),
+                ("/search?tenantId=@&id=@", false),
+                ("/static/main.@.js", false),
+                ("/@", true),
+                ("/v2/@/status", true),
+                ("/api/push/@", true),
+                ("/web-hooks/@", true),
+                ("/access-tokens/@", true),
+                ("/?appid=@", true),
+                ("/?licence=@", true),
+            ] {
+                let url = format!("https://a.test{}", template.replace('@', id));
+                assert_eq!(!url_spans(&url, keys::is_path_key).is_empty(), is_hidden, "{url}");
+            }
+            assert_eq!(spans(&format!(r#"{{"order": "{id}"}}"#)), []);
+            assert_eq!(spans(&format!(r#"{{"token": "{id}"}}"#)).len(), 1);
         }
     }
 

@@ -148,7 +148,7 @@ async fn apply(
             (kind.info().after_commit)(&api);
         }
     }
-    response.finish(should_commit)
+    response.finish(should_commit, caller)
 }
 
 /// Treats a team editor who previews another team's source as an ordinary viewer.

@@ -13,6 +13,7 @@ use http::StatusCode;
 use http::header::CONTENT_TYPE;
 use hyperverge_api_types::{AppliedChange, AppliedResource, ApplyAction, ApplyResult, Monitor};
 use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
@@ -258,7 +259,7 @@ impl ResponseBuilder {
         }
     }
 
-    pub(super) fn finish(self, applied: bool) -> Result<Response, Problem> {
+    pub(super) fn finish(self, applied: bool, caller: Caller) -> Result<Response, Problem> {
         /// Upper bound on the size of the JSON surrounding the lists.
         const ENVELOPE_BYTES: usize = 128;
 
@@ -268,6 +269,7 @@ impl ResponseBuilder {
             unchanged: self.unchanged_count,
             items: self.items,
             truncated,
+            ignores_secrets: !caller.can_edit(),
             resources: self.resources,
         };
         let mut json = Vec::with_capacity(self.items_bytes + ENVELOPE_BYTES);
