@@ -26,6 +26,8 @@ from .monitor_events import EVENTS
 from .pace import FAST_PACE, Pace
 
 FAULT_WEIGHTS = {"all-regions": 10, "quorum": 4, "below-quorum": 2, "slow": 2}
+# An outage in two regions is below the quorum beside a fourth region, or if one of the two is silent.
+EVENTS_WITH_LOCAL_PAIRS = ("region-added", "agent-killed", "agent-revoked")
 QUORUM_CHOICES: Sequence[int | Literal["majority", "all"]] = ("majority",) * 6 + (2, "all")
 FIRST_FAULT_START_RANGE = (5.0, 13.0)
 FAULT_SECONDS = (8.0, 14.0)
@@ -84,8 +86,8 @@ class LocalOutageBudget:
     With too many such outages in one region, the control plane would consider its agent faulty.
     """
 
-    def __init__(self, has_fourth_region: bool) -> None:
-        self._max_local_regions = 2 if has_fourth_region else 1
+    def __init__(self, event: str) -> None:
+        self._max_local_regions = 2 if event in EVENTS_WITH_LOCAL_PAIRS else 1
         self._remaining = dict.fromkeys(REGIONS, MAX_LOCAL_OUTAGES_PER_REGION)
 
     def try_reserve(self, regions: Sequence[str]) -> bool:
@@ -116,7 +118,7 @@ def generate_rounds(
         rng = Random(f"{seed} {index}")
         round_outages = len(range(index, outages, round_count))
         event = event_order[index % len(event_order)]
-        budget = LocalOutageBudget(has_fourth_region=event == "region-added")
+        budget = LocalOutageBudget(event)
         monitors: list[MonitorPlan] = []
         for offset in range(0, round_outages, per_monitor):
             name = f"r{number}-m{len(monitors) + 1}"
