@@ -1,9 +1,11 @@
-# Builds and publishes the version of a tag. docs/development/releases.md has the steps.
+# Builds and publishes the version of a tag. A manual run builds everything, but publishes nothing.
+# docs/development/releases.md has the steps.
 name: Release
 
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -20,8 +22,10 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: scripts/version "$GITHUB_REF_NAME"
-      - run: scripts/signing-key
+      - if: github.event_name == 'push'
+        run: scripts/version "$GITHUB_REF_NAME"
+      - if: github.event_name == 'push'
+        run: scripts/signing-key
         env:
           SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
 
@@ -49,9 +53,12 @@ jobs:
         with:
           persist-credentials: false
       - run: scripts/set-up container
-      - run: scripts/signing-key >>"$GITHUB_ENV"
+      - if: github.event_name == 'push'
+        run: scripts/signing-key >>"$GITHUB_ENV"
         env:
           SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+      - if: github.event_name != 'push'
+        run: scripts/signing-key --temporary >>"$GITHUB_ENV"
       - run: make release
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
@@ -93,6 +100,7 @@ jobs:
 
   # The only job that may write. It compiles nothing.
   publish:
+    if: github.event_name == 'push'
     needs: [test, archives, packages, audit, scan]
     runs-on: ubuntu-24.04
     timeout-minutes: 30

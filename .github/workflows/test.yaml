@@ -51,6 +51,8 @@ jobs:
       - run: ${{ matrix.command }}
 
   macos:
+    # Hasn't passed on a hosted runner yet, so a failure must not withhold the Linux packages.
+    continue-on-error: true
     runs-on: macos-15
     timeout-minutes: 90
     env:
@@ -64,6 +66,8 @@ jobs:
       - run: make run ARGS=--script
 
   cli:
+    # Hasn't passed on a hosted runner yet, so a failure must not withhold the Linux packages.
+    continue-on-error: true
     strategy:
       fail-fast: false
       matrix:

@@ -96,7 +96,9 @@ fn main() -> ExitCode {
     let arguments = Arguments::try_parse().unwrap_or_else(|error| hide_token(error).exit());
     // Fails only if a provider is already installed, which is harmless.
     let _installed = rustls::crypto::ring::default_provider().install_default();
-    match execute(arguments) {
+    let result = execute(arguments);
+    hyperverge_platform::ownership::hand_back();
+    match result {
         Ok(code) => code,
         Err(error) => {
             hyperverge_logging::print_exit_message(std::io::stdout(), &format!("error: {error:#}"));
@@ -119,7 +121,10 @@ fn hide_token(mut error: clap::Error) -> clap::Error {
 }
 
 fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
-    let config = || Config::load(arguments.config.as_deref());
+    let config = || {
+        Config::load(arguments.config.as_deref())
+            .inspect(|config| hyperverge_platform::ownership::watch(&config.state_dir))
+    };
     match arguments.command {
         Command::Run => {
             config().map_err(Into::into).and_then(|config| run(&config)).map_err(|error| {

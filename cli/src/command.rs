@@ -148,6 +148,10 @@ enum Command {
     /// Check that the installation is ready for production. Exits with code 8 if it needs attention.
     #[command(aliases = ["ready", "doctor", "checklist"])]
     Readiness(Output),
+    /// Show the passphrase of the daily backups. To create or restore a backup, use
+    /// `hyperverge-control-plane`.
+    #[command(subcommand)]
+    Backups(commands::BackupsCommand),
     /// Show who changed what.
     #[command(subcommand, aliases = ["audit", "audit-logs"])]
     AuditLog(AuditLogCommand),
@@ -303,6 +307,7 @@ impl Command {
                 Self::Organisation(command) => command.run().await,
                 Self::Smtp(command) => return command.run().await,
                 Self::Readiness(output) => return commands::readiness::run(output).await,
+                Self::Backups(command) => command.run().await,
                 Self::Users(command) => command.run().await,
                 Self::Tokens(command) => command.run().await,
                 Self::AuditLog(command) => command.run().await,

@@ -23,6 +23,7 @@ use crate::startup::{ValidatedConfig, known_keys};
 use crate::{acme, backup, limits};
 use anyhow::{Context, bail};
 use futures_util::future::LocalBoxFuture;
+use hyperverge_control_api::resume_bulk_edits;
 use hyperverge_control_base::keys::{self, OnMissingKey};
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::roles::{Role, Roles};
@@ -32,7 +33,7 @@ use hyperverge_control_gateway::link::{Gateway, SubmitFn, bind};
 use hyperverge_control_scheduler::{TaskContext, presence, upkeep};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{Store, StoreError, leases, organisations, sealing};
+use hyperverge_control_store::{Store, StoreError, backups, leases, organisations, sealing};
 use std::sync::Arc;
 use tasks::Tasks;
 use tokio::net::TcpListener;
@@ -45,7 +46,7 @@ use tracing::{error, info, warn};
 /// Reloads the configuration on each SIGHUP.
 pub fn serve(
     config: ValidatedConfig,
-    roles: Roles,
+    mut roles: Roles,
     sighup: Signal,
     stop: CancellationToken,
 ) -> LocalBoxFuture<'static, anyhow::Result<()>> {
@@ -65,8 +66,15 @@ pub fn serve(
         }
         store.set_credentials_source(database::url_source(config.source.clone()));
 
-        let mut app = App::start(config, store, &roles, sighup).await?;
-        let uses_acme = roles.contains(Role::Api) && app.shared.settings().acme.is_enabled();
+        let is_drill = backups::is_drill(&mut store.read().await?).await?;
+        if is_drill {
+            warn!("this database was restored with --drill; serving only the console and the API");
+            roles = Roles::new(&[Role::Api]);
+        }
+
+        let mut app = App::start(config, store, &roles, is_drill, sighup).await?;
+        let uses_acme =
+            roles.contains(Role::Api) && !is_drill && app.shared.settings().acme.is_enabled();
         if uses_acme {
             acme::ensure_only_replica(&app.shared).await?;
         }
@@ -121,6 +129,7 @@ impl App {
         config: ValidatedConfig,
         store: Store,
         roles: &Roles,
+        is_drill: bool,
         sighup: Signal,
     ) -> anyhow::Result<Self> {
         let ValidatedConfig { source, settings, sources, certificate, roots } = config;
@@ -167,11 +176,14 @@ impl App {
 
         let bound_addresses = BoundAddresses { server: server_address, link: link_address };
         let readiness = Arc::new(Readiness::new(roles));
-        let effective_settings = bound_addresses.apply_to(settings.clone(), &sources);
+        let mut effective_settings = bound_addresses.apply_to(settings.clone(), &sources);
+        effective_settings.is_drill = is_drill;
         let self_signed = Arc::new(SelfSigned::new(keys.clone()));
         let shared = Arc::new(Shared::new(store, keys, effective_settings));
         shared.set_roots(roots.with_host_store());
-        collector::start(&shared);
+        if !is_drill {
+            collector::start(&shared);
+        }
         shared.metrics.set_process_info(&roles.names());
 
         info!(
@@ -212,10 +224,15 @@ impl App {
             // A status page's domain must not serve the console, even to the first request.
             shared.status_pages.refresh_domains(&shared.store).await.ok();
             setup::invite_owner(shared, &self.self_signed).await?;
+            let bulk_writes = self.readiness.bulk_writes.clone();
+            let work = resume_bulk_edits(shared.clone(), bulk_writes);
+            let task = tasks.stop.clone().run_until_cancelled_owned(work);
+            tasks.spawn("bulk_edits", async { task.await.unwrap_or_default() });
         }
         tasks.spawn_periodic(&task_context, Some(Role::Api));
-        if let Some(host) =
-            SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api))
+        if let Some(host) = SingleHostSetup::detect(&shared.settings())
+            && roles.contains(Role::Api)
+            && !shared.settings().is_drill
         {
             tasks.spawn("setup", setup::enrol_agent(shared.clone(), host, tasks.stop.clone()));
         }

@@ -105,9 +105,17 @@ enum Command {
   hyperverge-control-plane backup hyperverge.backup --config control-plane.toml
   hyperverge-control-plane backup hyperverge.backup --overwrite --passphrase-file passphrase.txt")]
     Backup(commands::BackupArgs),
+    /// Print the generated passphrase, which backups use unless you set one.
+    #[command(after_help = "Examples:
+  hyperverge-control-plane backup-passphrase --config control-plane.toml")]
+    BackupPassphrase {
+        #[command(flatten)]
+        source: SettingsArgs,
+    },
     /// Restore a backup. Stop the control plane first.
     #[command(after_help = "Examples:
-  hyperverge-control-plane restore hyperverge.backup --replace --config control-plane.toml")]
+  hyperverge-control-plane restore hyperverge.backup --replace --config control-plane.toml
+  hyperverge-control-plane restore hyperverge.backup --drill --data drill")]
     Restore(commands::RestoreArgs),
     /// Copy the whole installation from SQLite into PostgreSQL. Stop the control plane first.
     #[command(after_help = "Examples:
@@ -185,6 +193,7 @@ fn main() -> ExitCode {
         Command::ConvertUpload => api::convert_upload().map_err(anyhow::Error::from),
         command => run(command),
     };
+    hyperverge_platform::ownership::hand_back();
     result.map_or_else(|error| report_error(&error), |()| ExitCode::SUCCESS)
 }
 
@@ -227,6 +236,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
             std::io::stderr().write_all(text.as_bytes()).context("standard error")
         }
         Command::Backup(args) => print(&commands::backup(args).await?),
+        Command::BackupPassphrase { source } => print(&commands::backup_passphrase(&source)?),
         Command::Restore(args) => print(&commands::restore(args).await?),
         Command::MigrateTo(args) => print(&backup::migrate_to(args).await?),
         Command::Vacuum { source } => print(&backup::vacuum(&load_settings(&source)?).await?),
@@ -251,6 +261,7 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
         anyhow::anyhow!("{}\n{hint}", telemetry::error_chain(&error))
     })?;
 
+    config.settings.watch_ownership();
     let _logging = telemetry::install(&config.settings.log)?;
     config.log_warnings();
     hyperverge_platform::open_files::raise_limit();
@@ -279,6 +290,7 @@ async fn handle_shutdown_signals(
 
     let signal = next_signal().await;
     warn!(signal, "exiting immediately");
+    hyperverge_platform::ownership::hand_back();
     hyperverge_logging::finish();
     std::process::exit(FORCED_EXIT_CODE);
 }

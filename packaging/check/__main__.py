@@ -18,6 +18,7 @@ from product import USERS, Product
 from root import FOLDER, Root, fail, say
 
 STATE = {"control-plane": "var/lib/hyperverge", "agent": "var/lib/hyperverge-agent"}
+BACKUPS = "var/lib/hyperverge/backups/*.backup"
 SPOOLED_BATCHES = 5
 SPOOLED_SECONDS = 60
 IS_OPTIMISED = os.environ.get("HYPERVERGE_PACKAGE_PROFILE") != "dev"
@@ -56,8 +57,13 @@ def remove(root: Root, manager: Manager) -> None:
             fail(f"a removal took the state in /{folder}")
     if left := list((root.path / "usr/bin").glob("hyperverge*")):
         fail(f"a removal left {left}")
-    if manager.purge() and (left := [path for path in [*STATE.values(), "etc/hyperverge"] if (root.path / path).exists()]):
-        fail(f"a purge left {left}")
+    backups = set(root.path.glob(BACKUPS))
+    if not manager.purge():
+        return
+    folders = [root.path / path for path in [*STATE.values(), "etc/hyperverge"]]
+    left = {path for folder in folders for path in folder.rglob("*") if not path.is_dir()}
+    if left != backups:
+        fail(f"a purge must leave exactly {backups}, but left {left}")
 
 
 def check(kind: type[Apt] | type[Rpm], released: pathlib.Path | None) -> None:
@@ -79,13 +85,14 @@ def check(kind: type[Apt] | type[Rpm], released: pathlib.Path | None) -> None:
         if released:
             upgrade(product, manager)
             check_owners(root)
+        product.wait("a backup exists", SPOOLED_SECONDS, lambda: any(root.path.glob(BACKUPS)))
         check_exposure(root)
         if IS_OPTIMISED:
             check_starts(product)
         product.stop("agent")
         product.stop("control-plane")
     remove(root, manager)
-    say(f"{name}: installed, {'upgraded, ' if released else ''}removed; the state stays until it is purged")
+    say(f"{name}: installed, {'upgraded, ' if released else ''}removed; the state stays until it is purged, and the backups even then")
 
 
 def main() -> None:

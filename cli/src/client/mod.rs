@@ -41,6 +41,8 @@ pub(crate) use transport::Transport;
 const USER_AGENT: &str = concat!("hyperverge-cli/", env!("CARGO_PKG_VERSION"));
 /// Timeout for an entire request, from connecting to reading the last byte.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// Updating thousands of monitors can take minutes.
+const BULK_UPDATE_TIMEOUT: Duration = Duration::from_mins(15);
 /// Maximum number of characters from a non-JSON response to include in an error message.
 const MAX_EXCERPT_CHARS: usize = 200;
 
@@ -421,6 +423,9 @@ impl Client {
     ) -> Result<Vec<u8>, ClientError> {
         let mut request =
             self.api_client().await?.request(method.clone(), format!("{}{path}", self.base_url));
+        if method == Method::PATCH && path == "/api/v1/monitors" {
+            request = request.timeout(BULK_UPDATE_TIMEOUT);
+        }
         if let Some(body) = body {
             request = request.json(body);
         }

@@ -42,7 +42,7 @@ pub(super) fn format_lines<'a>(
 
     let mut lines = Vec::new();
     for item in result.items.iter().filter(is_listed) {
-        // In strict mode, only the error message identifies a resource that can't be pruned.
+        // Only the error message identifies a resource that can't be pruned.
         if item.index.is_none() && item.name.is_empty() {
             continue;
         }

@@ -54,14 +54,17 @@ struct PlanArgs {
     /// Without either, the resources aren't managed as code.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// Also delete resources from the same source that are no longer in the files.
+    /// Also delete resources that came from the same source and paths, but are no longer in the files.
     #[arg(long)]
     prune: bool,
-    /// Take ownership of resources managed by another source or repository, instead of failing.
+    /// Take ownership of any existing resources, even those of another source or repository.
     #[arg(long)]
     take_over: bool,
-    /// Reject resources that were created manually, unless --take-over is given, and resources whose
-    /// `revision` is out of date.
+    /// Take ownership of resources that were created manually, such as those that you exported.
+    #[arg(long)]
+    adopt: bool,
+    /// Refuse to update existing resources even if the files have no source. With a source, this is
+    /// the default.
     #[arg(long)]
     strict: bool,
     #[command(flatten)]
@@ -102,7 +105,7 @@ async fn preview(files: PlanArgs, allow_unset: bool) -> Result<ExitCode> {
     let (plan, outcome) = if allow_unset {
         unset::compare(&client()?, &files).await?
     } else {
-        let plan = Plan::new(&files, read::load_resources(&files.paths.file)?)?;
+        let plan = Plan::new(&files, read::load_resources(&files.paths.file)?).await?;
         let outcome = plan.dry_run(&client()?).await?;
         (plan, outcome)
     };
@@ -125,7 +128,7 @@ pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) ->
         return preview(files, false).await;
     }
 
-    let plan = Plan::new(&files, read::load_resources(&files.paths.file)?)?;
+    let plan = Plan::new(&files, read::load_resources(&files.paths.file)?).await?;
     if !yes && !confirm_changes(&plan, files.output).await? {
         return Ok(ExitCode::SUCCESS);
     }

@@ -2,19 +2,21 @@
 
 use super::read::{self, Resource};
 use super::{PlanArgs, diff, rules, source};
-use crate::client::{Client, ClientError};
-use crate::session::{Output, decode_response, validation_error};
-use crate::teams;
+use crate::client::{Client, ClientError, Page, Paginator};
+use crate::session::{Output, client, decode_response, validation_error};
+use crate::{print, teams};
 use anyhow::{Result, ensure};
-use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult};
+use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult, Source};
 use hyperverge_control_core::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The API requires a source name even if it isn't stored.
 const UNMANAGED_SOURCE: &str = "local-files";
+
+/// The control plane stops validating after this many errors.
+const MAX_REPORTED_ERRORS: usize = 1_000;
 
 /// A set of resources and the options for applying them.
 pub(super) struct Plan {
@@ -33,7 +35,7 @@ pub(super) struct ApplyOutcome {
 }
 
 impl Plan {
-    pub(super) fn new(files: &PlanArgs, resources: Vec<Resource>) -> Result<Self> {
+    pub(super) async fn new(files: &PlanArgs, resources: Vec<Resource>) -> Result<Self> {
         let paths = &files.paths.file;
         let source = source::name(files);
         let is_managed = source.is_some();
@@ -46,18 +48,30 @@ impl Plan {
         }
         resources.iter().for_each(rules::print_warnings);
 
+        let source = source.unwrap_or_else(|| UNMANAGED_SOURCE.to_owned());
+        let mut removed_paths = Vec::new();
+        if files.prune {
+            let sources =
+                Paginator::new(&client()?, "sources").fetch_all::<Page<Source>, _>().await?;
+            let stored = sources.into_iter().find(|stored| stored.name == source);
+            removed_paths =
+                source::removed_paths(paths, stored.map_or(Vec::new(), |stored| stored.paths));
+        }
+
         let options = ApplyRequest {
-            source: source.unwrap_or_else(|| UNMANAGED_SOURCE.to_owned()),
+            source,
+            removed_paths,
             resources: Vec::new(),
             prune: files.prune,
             dry_run: true,
             take_over: Some(files.take_over),
             paths: source::relative_paths(paths),
             repository: source::remote_path(paths),
-            strict: files.strict,
-            adopt: files.strict.then_some(files.take_over),
+            strict: Some(true),
+            // Without a source, the resources of an earlier run look as if they were created manually.
+            adopt: Some(files.adopt || files.take_over || (!is_managed && !files.strict)),
             // The stored resources can include a webhook's secret, which must stay out of CI logs.
-            return_resources: files.strict.then_some(false),
+            return_resources: Some(false),
         };
         Ok(Self { resources, options, is_managed })
     }
@@ -77,10 +91,7 @@ impl Plan {
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
         let path = if self.is_managed { "apply" } else { "apply?managed=false" };
         let response = match client.post(path, &request).await {
-            Err(ClientError::Problem { status, errors, .. })
-                if (request.strict || status == StatusCode::FORBIDDEN)
-                    && errors.iter().any(is_rejection) =>
-            {
+            Err(ClientError::Problem { errors, .. }) if errors.iter().any(is_rejection) => {
                 self.rejection_response(errors)
             }
             result => result?,
@@ -88,8 +99,7 @@ impl Plan {
         Ok(ApplyOutcome { result: decode_response(&response)?, response })
     }
 
-    /// Converts the errors of a strict request to an ordinary apply response, so that `--strict`
-    /// changes neither the output format nor the exit code.
+    /// Converts the errors of a request to an apply response, which is the format of `--json`.
     fn rejection_response(&self, errors: Vec<FieldProblem>) -> Value {
         let mut errors_by_index: BTreeMap<Option<usize>, Vec<FieldProblem>> = BTreeMap::new();
         for FieldProblem { field: path, rule } in errors {
@@ -119,6 +129,14 @@ impl Plan {
             diff::print(&outcome.result, &self.resources);
         }
 
+        if !outcome.result.unread_paths.is_empty() {
+            print::stderr_line(&format!(
+                "Resources that were applied from {} aren't pruned, because this command didn't read \
+                 those paths.",
+                outcome.result.unread_paths.join(", ")
+            ));
+        }
+
         let mut errors = Vec::new();
         for item in outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused))
         {
@@ -127,7 +145,7 @@ impl Plan {
                 .extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
         }
 
-        let detail = if outcome.result.truncated {
+        let detail = if errors.len() >= MAX_REPORTED_ERRORS {
             "nothing was applied; fix these errors, then run the command again to check for more"
         } else {
             "nothing was applied; fix these errors"

@@ -64,6 +64,23 @@ pub(super) fn relative_paths(inputs: &[PathBuf]) -> Vec<String> {
     paths.into_iter().map(to_string).collect()
 }
 
+/// Returns those of a source's `stored_paths` that have been moved or deleted in the repository of
+/// `inputs`. In a sparse checkout, a missing path proves nothing.
+pub(super) fn removed_paths(inputs: &[PathBuf], mut stored_paths: Vec<String>) -> Vec<String> {
+    let Some(root) = first_repository(inputs) else { return Vec::new() };
+    if root.join(".git/info/sparse-checkout").exists() {
+        return Vec::new();
+    }
+    let mut total_bytes = 0;
+    stored_paths.retain(|path| matches!(root.join(path).try_exists(), Ok(false)));
+    stored_paths.truncate(MAX_PATHS);
+    stored_paths.retain(|path| {
+        total_bytes += path.len();
+        total_bytes <= MAX_TOTAL_PATH_BYTES
+    });
+    stored_paths
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,7 +8,7 @@ use super::plan::{ApplyOutcome, Plan};
 use super::read::{self, Resource};
 use crate::client::Client;
 use crate::print;
-use anyhow::Result;
+use anyhow::{Result, bail};
 use hyperverge_api_types::ApplyAction;
 use hyperverge_import::variables::UnsetVariable;
 use serde_json::Value;
@@ -18,6 +18,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// it appears unchanged.
 pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, ApplyOutcome)> {
     let loaded_resources = read::load_allowing_unset(&files.paths.file)?;
+    for (resource, unset_variables) in &loaded_resources {
+        if let Some(unset) = unset_variables.iter().find(|unset| is_identifying(&unset.pointer)) {
+            bail!(
+                "{}: {} uses the unset variable {}, so the resource can't be compared; set the variable",
+                resource.location,
+                unset.field,
+                unset.variable
+            );
+        }
+    }
     warn_about_unset("compared", &loaded_resources);
 
     let incomplete_resources = loaded_resources.iter().filter(|(_, unset)| !unset.is_empty());
@@ -52,7 +62,7 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
         resources.push(resource);
     }
 
-    let mut plan = Plan::new(files, resources)?;
+    let mut plan = Plan::new(files, resources).await?;
     let outcome = plan.dry_run(client).await?;
 
     // Retry rejected resources with placeholders. A stored secret can't be reused for a different
@@ -70,6 +80,11 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
     }
     let outcome = plan.dry_run(client).await?;
     Ok((plan, outcome))
+}
+
+/// Returns `true` if the field decides which stored resource a file refers to.
+fn is_identifying(pointer: &str) -> bool {
+    matches!(pointer.split('/').nth(1), Some("name" | "kind" | "renamed_from"))
 }
 
 fn substitute_stored_values(

@@ -4,6 +4,7 @@
 mod access;
 mod agents;
 mod audit_log;
+mod backups;
 mod channels;
 mod comparison;
 mod corrections;
@@ -36,6 +37,7 @@ mod tokens;
 
 pub(crate) use agents::AgentsCommand;
 pub(crate) use audit_log::AuditLogCommand;
+pub(crate) use backups::BackupsCommand;
 pub(crate) use channels::ChannelsCommand;
 pub(crate) use corrections::CorrectionsCommand;
 pub(crate) use dead_letters::DeadLettersCommand;

@@ -3,7 +3,7 @@
 use super::target::Target;
 use crate::client::Client;
 use crate::code::parse;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use hyperverge_api_types::{ApplyRequest, ApplyResult};
 use serde::Serialize;
 
@@ -35,12 +35,11 @@ pub(super) async fn apply(client: &Client, resources: Vec<impl Serialize>) -> Re
         take_over: None,
         paths: Vec::new(),
         repository: None,
-        strict: false,
-        adopt: None,
+        removed_paths: Vec::new(),
+        strict: None,
+        adopt: Some(true),
         return_resources: None,
     };
-    let mut result: ApplyResult = client.post("apply", &request).await?;
-    result.items.retain(|item| !item.errors.is_empty());
-    ensure!(result.applied, "the control plane rejected these resources: {:?}", result.items);
+    client.post::<ApplyResult>("apply", &request).await?;
     Ok(())
 }

@@ -2,7 +2,10 @@
 
 use crate::client::Client;
 use anyhow::{Context, Result};
-use hyperverge_api_types::{Invitation, NewApiToken, NewPerson, OrganisationChange, TokenPair};
+use hyperverge_api_types::{
+    BackupConfirmation, BackupPrecaution, Invitation, NewApiToken, NewPerson, OrganisationChange,
+    TokenPair,
+};
 use hyperverge_control_core::people::Role;
 use serde::Serialize;
 use serde::de::IgnoredAny;
@@ -25,6 +28,9 @@ pub(super) async fn seed(owner: &Client, password: &str) -> Result<Client> {
     let organisation =
         OrganisationChange { name: Some("Example Shop (demo)".to_owned()), ..Default::default() };
     owner.patch::<IgnoredAny>("organisation", &organisation).await?;
+    // The demo's data is temporary, so don't ask anyone to store its backup passphrase.
+    let confirmation = BackupConfirmation { precaution: BackupPrecaution::Passphrase };
+    owner.post::<IgnoredAny>("backups/confirm", &confirmation).await?;
 
     let token = NewApiToken {
         name: "dashboard".to_owned(),

@@ -156,7 +156,9 @@ impl<'a> Synchroniser<'a> {
             take_over: Some(false),
             paths: Vec::new(),
             repository: None,
-            strict: false,
+            removed_paths: Vec::new(),
+            // Rejected monitors are listed beside the valid ones, so that they can be skipped.
+            strict: Some(false),
             // Protects a monitor that a user has created since the monitors were listed.
             adopt: Some(false),
             return_resources: None,

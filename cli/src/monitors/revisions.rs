@@ -9,7 +9,7 @@ use crate::resource::{confirm_bulk, describe_replacement, mark_removed, validate
 use crate::session::{Output, client, decode_and_warn, not_found};
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_api_types::MonitorRevision;
-use hyperverge_control_core::secrets::MUST_BE_REENTERED;
+use hyperverge_control_core::secrets::{MARKER, MUST_BE_REENTERED};
 use hyperverge_protocol::problem::FieldProblem;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -148,6 +148,12 @@ struct Plan {
     spec: Value,
 }
 
+/// Returns a monitor's target without its query.
+fn url_path(spec: &Value) -> &str {
+    let target = spec["target"].as_str().unwrap_or_default();
+    target.split_once('?').map_or(target, |(path, _)| path)
+}
+
 /// Prints a preview of a revert, and returns its plan.
 async fn plan(client: &Client, monitor: &Selected, wanted: Option<i64>) -> Result<Option<Plan>> {
     let Selected { id, name } = monitor;
@@ -188,8 +194,19 @@ async fn plan(client: &Client, monitor: &Selected, wanted: Option<i64>) -> Resul
         "{name} already has the settings of that revision, apart from any secrets, whose old values aren't stored"
     );
 
+    let has_new_secrets =
+        revisions[..position].iter().any(|item| !item["changes"]["secrets"].is_null());
+    // The current URL's hidden part, which may be an ID, would be spliced into a different path.
+    let old_path = url_path(&target["spec"]);
+    ensure!(
+        !has_new_secrets || !old_path.contains(MARKER) || old_path == url_path(&current["spec"]),
+        "the earlier URL of {name}, {}, has a hidden part whose old value isn't stored. Enter the URL \
+         with `hyperverge monitors edit {name} --url URL`",
+        format_value(&target["spec"]["target"])
+    );
+
     print::line(&describe_replacement(name, &current["spec"], &target["spec"]));
-    if revisions[..position].iter().any(|item| !item["changes"]["secrets"].is_null()) {
+    if has_new_secrets {
         print::stderr_line(&format!(
             "Warning: {name} keeps its current secrets, because their old values aren't stored."
         ));

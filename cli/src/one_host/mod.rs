@@ -50,6 +50,13 @@ pub struct Options {
 
 /// Runs until a termination signal is received or the control plane exits.
 pub async fn run(options: Options) -> Result<()> {
+    hyperverge_platform::ownership::watch(&options.data);
+    let result = supervise(options).await;
+    hyperverge_platform::ownership::hand_back();
+    result
+}
+
+async fn supervise(options: Options) -> Result<()> {
     let binaries = Binaries::next_to_current_exe()?;
     let data_dir = std::path::absolute(&options.data)?;
     let setup_dir = data_dir.join("one-host");

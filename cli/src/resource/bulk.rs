@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
 
-/// Maximum number of IDs that the API accepts in one bulk update.
-const MAX_IDS_PER_REQUEST: usize = 1_000;
+/// The default monitor limit. Many more IDs wouldn't fit into one request.
+const MAX_IDS_PER_REQUEST: usize = 10_000;
 const INVALID_PATCH_DETAIL: &str = "nothing was changed because of these errors";
 
 /// The resources that a command changes.
@@ -214,18 +214,27 @@ pub(super) async fn patch<R: Resource>(
     Ok(())
 }
 
-/// Builds the request bodies. Resources with the same patch share a request.
+/// Builds as few request bodies as possible, because each request is finished even after a restart.
 fn build_requests(items: &[Value], patches: &[Value]) -> Vec<Value> {
-    let mut groups = BTreeMap::new();
-    for (item, patch) in items.iter().zip(patches) {
-        let (_, ids) = groups.entry(patch.to_string()).or_insert((patch, Vec::new()));
-        ids.push(&item["id"]);
+    let mut requests = Vec::new();
+    for (items, patches) in
+        items.chunks(MAX_IDS_PER_REQUEST).zip(patches.chunks(MAX_IDS_PER_REQUEST))
+    {
+        let mut groups = BTreeMap::new();
+        for (item, patch) in items.iter().zip(patches) {
+            let (_, ids) = groups.entry(patch.to_string()).or_insert((patch, Vec::new()));
+            ids.push(&item["id"]);
+        }
+        let Some((_, (patch, ids))) = groups.pop_first() else { continue };
+        let mut request = json!({ "select": { "ids": ids }, "change": patch });
+        if !groups.is_empty() {
+            let exceptions =
+                groups.values().map(|(patch, ids)| json!({ "ids": ids, "change": patch }));
+            request["exceptions"] = exceptions.collect();
+        }
+        requests.push(request);
     }
-    let requests = groups.values().flat_map(|(patch, ids)| {
-        ids.chunks(MAX_IDS_PER_REQUEST)
-            .map(move |ids| json!({ "select": { "ids": ids }, "change": patch }))
-    });
-    requests.collect()
+    requests
 }
 
 /// Returns the number of resources that changed, or fails if the patch is invalid for any of them.
@@ -239,7 +248,10 @@ async fn send_requests(
     let mut problems = Vec::new();
     for mut body in requests.iter().cloned() {
         body["dry_run"] = json!(dry_run);
-        let response: BulkResponse = client.patch(path, &body).await.inspect_err(|_| {
+        let response: BulkResponse = client.patch(path, &body).await.inspect_err(|error| {
+            if matches!(error, ClientError::Unreachable { .. }) && !dry_run {
+                print::stderr_line("If the update has started, the control plane will finish it.");
+            }
             if changed > 0 && !dry_run {
                 print::stderr_line(&format!(
                     "Updated {changed} before this error. Run the command again to finish."

@@ -158,7 +158,7 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
         let response = if has_no_changes {
             edit_interactively(&client, &path, &current).await?
         } else {
-            let (query, mut patch) = build_patch(&R::DEFINITION, &current, &resolve(&current)?);
+            let mut patch = build_patch(&R::DEFINITION, &current, &resolve(&current)?);
             for edit in &list_edits {
                 for item in edit.missing_items(&current) {
                     let field = &edit.field;
@@ -183,6 +183,9 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
                 let fields = current.as_object().into_iter().chain(patch.as_object()).flatten();
                 client.put(&path, &BTreeMap::from_iter(fields)).await?
             } else {
+                // Version 0.6.0 needs the parameter to merge anything but monitors.
+                let query =
+                    if R::DEFINITION.update == UpdateMethod::Patch { "?merge=true" } else { "" };
                 client.patch(&format!("{path}{query}"), &patch).await?
             };
             // The response to editing a user has no body.
@@ -197,20 +200,14 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
     Ok(())
 }
 
-/// Returns the query string and body of a `PATCH`.
+/// Returns the body of a `PATCH`, or the changed fields of a `PUT`.
 ///
-/// The body repeats the unchanged fields of a nested object, because `prepare_edit`, a `PUT` and a
-/// patch without `merge` all need the whole object. It then includes the revision, to avoid undoing
-/// a concurrent edit. `merge` is omitted if a whole object is assigned, because that object must
-/// replace the old one.
-fn build_patch(
-    definition: &Definition,
-    current: &Value,
-    assignments: &[Assignment],
-) -> (&'static str, Value) {
+/// The body repeats the unchanged fields of a nested object, because `prepare_edit` and a `PUT` need
+/// the whole object. It then includes the revision, to avoid undoing a concurrent edit.
+fn build_patch(definition: &Definition, current: &Value, assignments: &[Assignment]) -> Value {
     let mut base = json!({});
     if definition.update == UpdateMethod::MergePatch {
-        return ("", fields::apply(base, assignments.to_vec()));
+        return fields::apply(base, assignments.to_vec());
     }
 
     for (section, _) in assignments.iter().filter_map(|assignment| assignment.field.split_once('.'))
@@ -218,8 +215,14 @@ fn build_patch(
         base[section] = current[section].clone();
         base["revision"] = current["revision"].clone();
     }
-    let replaces_object = assignments.iter().any(|assignment| assignment.value.is_object());
-    (if replaces_object { "" } else { "?merge=true" }, fields::apply(base, assignments.to_vec()))
+    let mut patch = fields::apply(base, assignments.to_vec());
+    if definition.update == UpdateMethod::Patch {
+        // An assigned object replaces the old one, so the patch must remove the other keys.
+        for (field, value) in patch.as_object_mut().into_iter().flatten() {
+            *value = changes::mark_removed(&current[field], value);
+        }
+    }
+    patch
 }
 
 /// Opens the resource in the user's editor, and saves the result. The file includes the revision,
@@ -299,7 +302,7 @@ pub(super) async fn delete<R: Resource>(selection: Selection) -> Result<()> {
 mod tests {
     use super::*;
 
-    fn patch_channel(assignment: &str) -> (&'static str, Value) {
+    fn patch_channel(assignment: &str) -> Value {
         let current = json!({ "revision": 3, "templates": { "title": "t" },
             "config": { "token": "__redacted__", "channel": "#old" } });
         let assignments = fields::parse_assignments(&[assignment.to_owned()]).unwrap();
@@ -310,11 +313,11 @@ mod tests {
     fn editing_one_nested_field_preserves_the_others() {
         let expected =
             json!({ "revision": 3, "config": { "token": "__redacted__", "channel": "#new" } });
-        assert_eq!(patch_channel("config.channel=#new"), ("?merge=true", expected));
+        assert_eq!(patch_channel("config.channel=#new"), expected);
     }
 
     #[test]
     fn assigning_an_object_replaces_it() {
-        assert_eq!(patch_channel("templates={}"), ("", json!({ "templates": {} })));
+        assert_eq!(patch_channel("templates={}"), json!({ "templates": { "title": null } }));
     }
 }

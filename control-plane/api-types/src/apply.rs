@@ -31,8 +31,8 @@ pub struct ApplyRequest<R = Value> {
     /// resource. The organisation's limit for each kind also applies to the request.
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Object>))]
     pub resources: Vec<R>,
-    /// Whether to delete resources that were previously applied from the same `source` but are
-    /// missing from this request.
+    /// Whether to delete resources that were previously applied from the same `source` and `paths`,
+    /// but are missing from this request.
     #[serde(default)]
     pub prune: bool,
     /// Returns the changes without applying them. Viewers can request a dry run, which reveals
@@ -40,27 +40,31 @@ pub struct ApplyRequest<R = Value> {
     #[serde(default)]
     pub dry_run: bool,
     /// Whether to take over resources managed by another configuration source, such as a different
-    /// Git repository. If `false`, such resources are rejected. Defaults to `false` in strict mode,
-    /// and otherwise to `true`.
+    /// Git repository. If `false`, such resources are rejected. Defaults to `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub take_over: Option<bool>,
     /// Whether to overwrite resources that were created manually. If `false`, such resources are
-    /// rejected. Defaults to `false` in strict mode, and otherwise to `true`.
+    /// rejected. Defaults to `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adopt: Option<bool>,
-    /// Enables strict mode, in which a rejected request returns an HTTP error and each resource's
-    /// `revision` is checked. It also changes the defaults of `take_over`, `adopt` and
-    /// `return_resources`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub strict: bool,
-    /// Whether the response includes the stored resources. Defaults to `true` in strict mode.
+    /// Requests are strict unless this is `false`, which returns HTTP 200 with the rejected resources
+    /// among the `items`, ignores revisions, and makes `take_over` and `adopt` default to `true`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub strict: Option<bool>,
+    /// Whether the response includes the stored resources. Defaults to `true` only if the request
+    /// sets `strict` to `true`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub return_resources: Option<bool>,
     /// The files and directories that the resources were read from, relative to the repository
-    /// root. `prune` warns before deleting a resource that came from a different path.
+    /// root. `prune` keeps the resources that came from other paths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
     pub paths: Vec<String>,
+    /// Earlier `paths` of this source that no longer exist in the repository. Their resources are
+    /// pruned too, if they were applied together with a resource of this request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
+    pub removed_paths: Vec<String>,
     /// The path of the Git remote. Different repositories with the same `source` are treated as
     /// separate sources. If omitted, resources are matched by `source` alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -69,6 +73,12 @@ pub struct ApplyRequest<R = Value> {
         schema(example = "shop/monitoring", min_length = 1, max_length = 200)
     )]
     pub repository: Option<String>,
+}
+
+impl<R> ApplyRequest<R> {
+    pub fn is_strict(&self) -> bool {
+        self.strict != Some(false)
+    }
 }
 
 /// The result of applying a set of resources.
@@ -92,6 +102,10 @@ pub struct ApplyResult<C = AppliedChange, R = AppliedResource> {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub ignores_secrets: bool,
+    /// The source's other paths, whose resources `prune` kept because this request didn't read them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub unread_paths: Vec<String>,
     /// The stored resources in request order, including unchanged ones. Present only with
     /// `return_resources`, if the changes were applied. Maintenance windows that have already ended
     /// aren't stored.
@@ -131,8 +145,8 @@ pub struct AppliedChange {
     pub changes: Changes,
     /// The validation errors that caused the resource to be rejected.
     pub errors: Vec<FieldProblem>,
-    /// Warnings about a restricted secret or pruned resource: it is still in use, or was in a file
-    /// outside `paths`. Omitted if there are none, or once the response exceeds 32 MiB.
+    /// Warnings about a restricted secret or pruned resource that is still in use.
+    /// Omitted if there are none, or once the response exceeds 32 MiB.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub warnings: Vec<String>,

@@ -95,6 +95,12 @@ pub struct Account {
     /// Every team that has a user, invitation or API token. Omitted if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub all_teams: Vec<String>,
+    /// True for an owner who still has to store the generated backup passphrase.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_store_backup_passphrase: bool,
+    /// True if this installation was restored with `--drill`, and so checks and sends nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub drill: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

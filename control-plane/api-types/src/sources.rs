@@ -10,6 +10,10 @@ pub struct Source {
     pub name: String,
     /// The number of resources managed by this configuration source.
     pub resources: i64,
+    /// The files and directories that the resources were applied from, if the client sent them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub paths: Vec<String>,
 }
 
 /// A request to rename a configuration source, such as a Git repository. All resources that it

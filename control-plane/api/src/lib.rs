@@ -68,7 +68,7 @@ pub use front::with_outer_middleware;
 pub use hyperverge_api_types::Timestamp;
 pub use metrics_access::with_metrics_access;
 pub use problem::Problem;
-pub use v1::{convert_upload, issue_local_agent_token};
+pub use v1::{convert_upload, issue_local_agent_token, resume_bulk_edits};
 
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};

@@ -1,10 +1,10 @@
 //! Limits how long a request may take.
 
-use crate::limits::MAX_PACING_DELAY;
+use crate::limits::{BULK_UPDATE_TIMEOUT, MAX_PACING_DELAY};
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use http::StatusCode;
+use http::{Method, StatusCode};
 use std::time::Duration;
 
 /// Returns the timeout for `request`. An on-demand check also gets time to wait for its turn.
@@ -13,6 +13,7 @@ pub(crate) fn for_request(request: &Request, default: Duration) -> Duration {
         Some("/api/v1/checks" | "/api/v1/tests" | "/api/v1/monitors/{id}/check") => {
             default + MAX_PACING_DELAY
         }
+        Some("/api/v1/monitors") if request.method() == Method::PATCH => BULK_UPDATE_TIMEOUT,
         _ => default,
     }
 }

@@ -80,6 +80,9 @@ pub struct Settings {
     /// The directory given with `--data`.
     #[serde(skip)]
     pub one_host_dir: Option<PathBuf>,
+    /// Whether the database was restored with `--drill`, in which case nothing may be sent.
+    #[serde(skip)]
+    pub is_drill: bool,
 }
 
 /// The `[server]` section, which configures the REST API, console, health checks and metrics.
@@ -408,6 +411,13 @@ impl Settings {
         match self.sqlite_file() {
             Some(path) => path.parent().unwrap_or(Path::new(".")).to_owned(),
             None => self.one_host_dir.clone().unwrap_or_else(|| DEFAULT_DATA_DIR.into()),
+        }
+    }
+
+    /// Makes sure that a command run as root leaves its files to the service's user.
+    pub fn watch_ownership(&self) {
+        for dir in [self.data_dir(), self.keys_dir(), self.backup_dir()] {
+            hyperverge_platform::ownership::watch(&dir);
         }
     }
 

@@ -20,6 +20,7 @@ import { Monitors } from "./pages/monitors";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
 import { Find } from "./parts/find";
 import { DemoDataNotice } from "./dashboard/demo-notice";
+import { BackupNotices } from "./settings/backup-notices";
 import { KeysHelp } from "./parts/keys-help";
 import { lazy } from "./parts/lazy";
 import { Navigation } from "./parts/navigation";
@@ -126,6 +127,7 @@ function Console(): JSX.Element {
       <main id="content" tabIndex={-1}>
         <Silence />
         <DemoDataNotice />
+        <BackupNotices />
         <Content />
       </main>
       <Undo />

@@ -83,6 +83,7 @@ async fn redact_legacy_results(shared: &Shared, lease: &Lease) -> Result<bool, S
 async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
+    let retention_time = hyperverge_control_store::retention::now(&mut tx).await?;
     let cutoff = now - TimeDelta::from_std(COMPACTION_INTERVAL);
     let due_series = compaction::list_due(&mut tx, cutoff, MAX_SERIES_PER_COMPACTION).await?;
 
@@ -109,7 +110,7 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
         || due_series.len() as i64 >= MAX_SERIES_PER_COMPACTION
         || packed_batches.iter().any(|batch: &PackedChecks| batch.has_more);
     let retention = shared.settings().retention.clone();
-    let retention_cutoff = |days: u32| now - i64::from(days) * DAY;
+    let retention_cutoff = |days: u32| retention_time - i64::from(days) * DAY;
 
     let mut tx = shared.store.begin().await?;
     if !leases::lock_if_held(&mut tx, lease).await? {

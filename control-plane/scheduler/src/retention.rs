@@ -4,11 +4,16 @@
 //! by the next run.
 
 use crate::table::RETENTION;
+use crate::task::{Backlog, TaskContext, TaskResult, Worker};
+use async_trait::async_trait;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::hosting::advance_retention_clock;
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::retention::{self, RetentionPeriod};
+use std::time::Instant;
 
 const CHUNK_ROWS: i64 = 2_000;
 /// Maximum number of chunks deleted per table in each run, which limits deletion to 100,000 rows
@@ -16,15 +21,41 @@ const CHUNK_ROWS: i64 = 2_000;
 const MAX_CHUNKS_PER_RUN: usize = 50;
 const DAY: TimeDelta = TimeDelta::from_days(1);
 
-/// Deletes expired rows, if this process holds the lease.
-pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), StoreError> {
+/// The retention task, which measures the time between its runs.
+#[derive(Debug, Default)]
+pub(crate) struct RetentionWorker {
+    last_run_at: Option<Instant>,
+}
+
+#[async_trait]
+impl Worker for RetentionWorker {
+    async fn run_once(&mut self, context: &TaskContext) -> TaskResult {
+        let now = clock::monotonic();
+        let elapsed = TimeDelta::from_std(now - self.last_run_at.replace(now).unwrap_or(now));
+        run_once(&context.shared, context.shared.instance_id, elapsed).await?;
+        Ok(Backlog::Empty)
+    }
+}
+
+/// Advances the retention clock and deletes expired rows, if this process holds the lease. `elapsed`
+/// is the monotonic time since the previous run.
+pub async fn run_once(
+    shared: &Shared,
+    process_id: ProcessId,
+    elapsed: TimeDelta,
+) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = RETENTION.acquire_lease(&mut tx, process_id).await?;
-    let now = tx.now().await?;
-    tx.commit().await?;
-    if lease.is_none() {
+    if RETENTION.acquire_lease(&mut tx, process_id).await?.is_none() {
         return Ok(());
     }
+    let wall_time = tx.now().await?;
+    if let Some(stored) = retention::read_clock(&mut tx).await? {
+        let time = advance_retention_clock(stored, wall_time, elapsed);
+        retention::write_clock(&mut tx, time).await?;
+    }
+    retention::reschedule_future_work(&mut tx, wall_time).await?;
+    let now = retention::now(&mut tx).await?;
+    tx.commit().await?;
 
     for table in retention::RULES {
         let days = match table.period {

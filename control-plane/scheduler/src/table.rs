@@ -55,9 +55,10 @@ tasks! {
         role: Some(Role::Api);
     PAGE_DOMAINS = "page_domains" every seconds(5), stateless!(|context| context.shared.status_pages.refresh_domains(&context.shared.store)),
         role: Some(Role::Api), signal: Some(|signals| &signals.page_domains);
-    /// Revalidates each user with the SSO provider once a day.
+    /// Revalidates each user with the SSO provider once a day. A drill must not, because that would
+    /// use up the original installation's refresh tokens.
     PROVIDER = "provider" every seconds(60), stateless!(|context| oidc::daily::run_once(&context.shared, &context.stop)),
-        role: Some(Role::Api);
+        role: Some(Role::Api), is_enabled: |context| !context.shared.settings().is_drill;
 
     REPORT_MAILS = "report_mails" every seconds(15), stateless!(|context| report_mails::run_once(&context.shared)),
         role: Some(Role::Notifier), signal: Some(|signals| &signals.report_emails), on_stop: OnStop::Abandon;
@@ -110,7 +111,7 @@ tasks! {
         on_stop: OnStop::Abandon;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
         lease: TimeDelta::from_secs(15);
-    RETENTION = "retention" every seconds(60), stateless!(|context| retention::run_once(&context.shared, context.shared.instance_id)),
+    RETENTION = "retention" every seconds(60), worker!(retention::RetentionWorker),
         lease: TimeDelta::from_mins(2);
     MONITOR_HOSTS = "monitor_hosts" every seconds(60), stateless!(|context| monitor_hosts::run_once(&context.shared.store)),
         pause: BACKLOG_THROTTLE;

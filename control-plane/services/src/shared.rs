@@ -83,9 +83,10 @@ impl Shared {
         self.settings.subscribe()
     }
 
-    /// Replaces the settings.
+    /// Replaces the settings. A drill remains a drill.
     pub fn set_settings(&self, settings: Settings) {
-        self.settings.send_replace(Arc::new(settings));
+        let is_drill = self.settings().is_drill;
+        self.settings.send_replace(Arc::new(Settings { is_drill, ..settings }));
     }
 
     /// Replaces [`Self::certificates`], and updates their metrics.

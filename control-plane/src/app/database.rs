@@ -1,6 +1,6 @@
 //! Opens the database at startup, allowing for PostgreSQL starting after the control plane.
 
-use crate::backup::upgrade::{Reporter, open_store_at};
+use crate::backup::upgrade::{OpenError, Reporter, open_store_at};
 use crate::limits::DATABASE_CONNECT_BACKOFF;
 use hyperverge_control_base::settings::{ConfigLoader, LoadedSettings, Settings};
 use hyperverge_control_services::secrets::read_settings;
@@ -10,11 +10,13 @@ use tracing::warn;
 
 /// Opens the database, retrying until a server is reachable. This is safe to cancel, because the
 /// backup and the migration are both atomic.
-pub(super) async fn open(settings: &Settings) -> Result<Store, StoreError> {
+pub(super) async fn open(settings: &Settings) -> Result<Store, OpenError> {
     let mut backoff = DATABASE_CONNECT_BACKOFF.0;
     loop {
         match open_store_at(settings.database.url.expose(), settings, Reporter::Log).await {
-            Err(StoreError::NoWritableServer(why)) => warn!(why, "waiting for the database"),
+            Err(OpenError::Store(StoreError::NoWritableServer(why))) => {
+                warn!(why, "waiting for the database");
+            }
             result => return result,
         }
         tokio::time::sleep(backoff).await;

@@ -15,7 +15,7 @@ pub(super) async fn start(
     self_signed: &Arc<SelfSigned>,
     tasks: &mut Tasks,
 ) -> anyhow::Result<Vec<Listener>> {
-    if !roles.contains(Role::Api) {
+    if !roles.contains(Role::Api) || shared.settings().is_drill {
         return Ok(vec![main]);
     }
     if !shared.settings().acme.is_enabled() {

@@ -1,17 +1,28 @@
 //! Options and output of the `backup`, `restore` and `rotate-wrapping-key` commands.
 
 use super::create::check_destination;
+use super::manifest::BackupManifest;
 use super::record::record_manual_backup;
-use super::{Passphrase, Purpose, RevocationSource, UnsentMessage};
+use super::upgrade::PassphraseSource;
+use super::{
+    BackupError, Passphrase, PassphraseError, Purpose, RestoreOptions, RestoreOutcome,
+    RevocationSource, UnsentMessage,
+};
 use anyhow::Context;
 use clap::Args;
+use hyperverge_control_base::keys::{self, OnMissingKey};
 use hyperverge_control_base::one_host::SingleHostSetup;
-use hyperverge_control_base::settings::SettingsArgs;
+use hyperverge_control_base::settings::{Settings, SettingsArgs};
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_services::secrets::load_settings;
 use hyperverge_control_store::backups::BackupFile;
 use std::io::{IsTerminal, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+/// Advice for commands that replace the wrapping key.
+pub(crate) const NEW_PASSPHRASE_ADVICE: &str = "\
+    The generated backup passphrase has changed. Unless you set backup.passphrase, print it with \
+    `hyperverge-control-plane backup-passphrase`, and store it. Earlier backups need the old one.";
 
 /// Arguments for the `backup` command.
 #[derive(Debug, Args)]
@@ -45,6 +56,9 @@ pub struct RestoreArgs {
     /// Replace the existing database and keys. The old files are kept next to the restored ones.
     #[arg(long)]
     replace: bool,
+    /// Restore a copy for testing the backup. It runs no checks, and sends no notifications or email.
+    #[arg(long)]
+    drill: bool,
     /// Carry revocations over from this PostgreSQL URL or SQLite file. By default, they come from the
     /// SQLite database that is being replaced.
     #[arg(long, value_name = "DATABASE")]
@@ -60,9 +74,69 @@ pub struct RestoreArgs {
 struct PassphraseArgs {
     /// Read the passphrase from the first line of FILE. By default, it is read from
     /// HYPERVERGE_BACKUP_PASSPHRASE, HYPERVERGE_BACKUP_PASSPHRASE_FILE, the backup.passphrase
-    /// setting, standard input or a prompt.
+    /// setting, standard input or a prompt. Otherwise, the generated passphrase is used.
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
+}
+
+impl PassphraseArgs {
+    fn specified(
+        &self,
+        settings: &Settings,
+        purpose: Purpose,
+    ) -> anyhow::Result<Option<Passphrase>> {
+        let file = self.passphrase_file.as_deref();
+        Ok(Passphrase::specified(file, &settings.backup.passphrase, purpose)?)
+    }
+
+    /// Returns the passphrase for a new backup, and a description of it.
+    fn for_backup(&self, settings: &Settings) -> anyhow::Result<(Passphrase, &'static str)> {
+        let passphrase = match self.specified(settings, Purpose::Backup)? {
+            Some(passphrase) => passphrase,
+            None => match Passphrase::ask(Purpose::Backup) {
+                Err(PassphraseError::Missing) => {
+                    let description = "the generated passphrase, from `backup-passphrase`,";
+                    return Ok((generated_passphrase(settings)?, description));
+                }
+                result => result?,
+            },
+        };
+        if passphrase.as_bytes() == settings.backup.passphrase.expose().as_bytes() {
+            return Ok((passphrase, "the passphrase in backup.passphrase"));
+        }
+        Ok((passphrase, "the passphrase"))
+    }
+
+    /// Doesn't ask if this host still has the keys that one of its automatic backups was made with.
+    async fn for_restore(&self, settings: &Settings, file: &Path) -> anyhow::Result<Passphrase> {
+        if let Some(passphrase) = self.specified(settings, Purpose::Restore)? {
+            return Ok(passphrase);
+        }
+        let manifest = BackupManifest::read(file).await?;
+        let before_upgrade = PassphraseSource::from_settings(settings).read();
+        for passphrase in [generated_passphrase(settings), before_upgrade].into_iter().flatten() {
+            if manifest.keys.decrypt(&passphrase).is_ok() {
+                return Ok(passphrase);
+            }
+        }
+        Ok(Passphrase::ask(Purpose::Restore)?)
+    }
+}
+
+fn generated_passphrase(settings: &Settings) -> Result<Passphrase, BackupError> {
+    let keys = keys::load(settings, false, OnMissingKey::Fail).map_err(BackupError::LoadKeys)?;
+    Ok(Passphrase::new(&keys.backup_passphrase())?)
+}
+
+/// Returns the generated passphrase as a line. This needs only the keys, so it also works after the
+/// database is lost.
+pub fn backup_passphrase(source: &SettingsArgs) -> anyhow::Result<String> {
+    let settings = load_settings(source)?;
+    if !settings.backup.passphrase.is_empty() {
+        let warning = "warning: new backups use backup.passphrase instead of this passphrase";
+        writeln!(std::io::stderr(), "{warning}")?;
+    }
+    Ok(format!("{}\n", keys::load(&settings, false, OnMissingKey::Fail)?.backup_passphrase()))
 }
 
 /// Writes a backup. Returns the text to print.
@@ -74,11 +148,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     }
 
     let settings = load_settings(&args.source)?;
-    let passphrase = Passphrase::read(
-        args.passphrase.passphrase_file.as_deref(),
-        &settings.backup.passphrase,
-        Purpose::Backup,
-    )?;
+    let (passphrase, description) = args.passphrase.for_backup(&settings)?;
     if passphrase.as_bytes().trim_ascii() != passphrase.as_bytes() {
         let warning = "warning: the passphrase starts or ends with whitespace, which is kept";
         writeln!(std::io::stderr(), "{warning}")?;
@@ -90,15 +160,13 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
         super::create(&settings, &args.file, args.overwrite, &passphrase).await?
     };
 
-    let file =
-        (!args.writes_to_stdout()).then(|| BackupFile::new(&args.file, created_backup.size_bytes));
+    let file = BackupFile::new(&args.file, created_backup.size_bytes, created_backup.is_off_disk);
+    let file = (!args.writes_to_stdout()).then_some(file);
     if let Err(error) = record_manual_backup(settings.database.url.expose(), file).await {
         let warning = "warning: the backup is complete, but the readiness list won't show it";
         writeln!(std::io::stderr(), "{warning}: {}", error_chain(&error))?;
     }
 
-    let is_configured = passphrase.as_bytes() == settings.backup.passphrase.expose().as_bytes();
-    let origin = if is_configured { " in backup.passphrase" } else { "" };
     let contents = match created_backup.dump_command {
         None => format!("database and keys, {}", format_size(created_backup.size_bytes)),
         Some(dump) => {
@@ -106,7 +174,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
         }
     };
     Ok(format!(
-        "{}: {contents}\nYou need the passphrase{origin} to restore this backup. Store it separately from \
+        "{}: {contents}\nYou need {description} to restore this backup. Store it separately from \
          the backup file.\n",
         if args.writes_to_stdout() {
             "standard output".into()
@@ -123,25 +191,38 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     }
 
     let settings = load_settings(&args.source)?;
-    let passphrase = Passphrase::read(
-        args.passphrase.passphrase_file.as_deref(),
-        &settings.backup.passphrase,
-        Purpose::Restore,
-    )?;
-    let source = match args.previous_database {
+    let passphrase = args.passphrase.for_restore(&settings, &args.file).await?;
+    let revocations = match args.previous_database {
         Some(url) if url.contains("://") => RevocationSource::Url(url),
         Some(file) => RevocationSource::Url(format!("sqlite://{file}")),
         None if args.ignore_revocations => RevocationSource::Ignored,
         None => RevocationSource::Replaced,
     };
-    let outcome = super::restore(&settings, &args.file, args.replace, &source, &passphrase).await?;
+    let options = RestoreOptions { replace: args.replace, is_drill: args.drill, revocations };
+    let outcome = super::restore(&settings, &args.file, &options, &passphrase).await?;
+    describe_restore(&settings, &options, &outcome)
+}
 
+fn describe_restore(
+    settings: &Settings,
+    options: &RestoreOptions,
+    outcome: &RestoreOutcome,
+) -> anyhow::Result<String> {
     let mut lines = vec![format!("Restored the backup from {}.", outcome.created_at)];
     let describe_archived_file =
         |file: &PathBuf| format!("Previous data moved to: {}", file.display());
     lines.extend(outcome.archived_paths.iter().map(describe_archived_file));
+    if options.is_drill {
+        let advice = "This copy is a drill: it serves the console and the API, but accepts no agents \
+             and sends nothing. To put the backup into service, restore it again without --drill.\n";
+        lines.push(advice.into());
+        return Ok(lines.join("\n"));
+    }
+
     lines.extend(outcome.revocations.to_lines());
-    if outcome.revocations.is_incomplete && matches!(source, RevocationSource::Replaced) {
+    if outcome.revocations.is_incomplete
+        && matches!(options.revocations, RevocationSource::Replaced)
+    {
         let advice = "If you still have a later database, restore again with --previous-database to \
              carry its revocations over.";
         lines.push(advice.into());
@@ -175,7 +256,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
              plane. Restore a later backup, or re-enrol every agent: \
              run `hyperverge-agent enroll TOKEN` with a new token for its region.";
         lines.push(advice.into());
-        if let Some(host) = SingleHostSetup::detect(&settings) {
+        if let Some(host) = SingleHostSetup::detect(settings) {
             host.request_enrolment().context("the backup was restored, but you must re-enrol every agent, including the local one")?;
             lines.push("The local agent will be re-enrolled automatically.".into());
         }
@@ -194,6 +275,7 @@ pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String
     let settings = load_settings(source)?;
     let outcome = super::rotate_wrapping_key(&settings).await?;
     let mut lines = outcome.secrets.to_lines();
+    lines.push(NEW_PASSPHRASE_ADVICE.into());
     lines.push(match &outcome.pending_key_file {
         Some(file) => format!(
             "The new key is in {}. On every control plane, set keys.wrapping (or the file in \

@@ -27,6 +27,8 @@ const SQLITE_HEADER: &[u8] = b"SQLite format 3\0";
 #[derive(Debug)]
 pub struct CreatedBackup {
     pub size_bytes: u64,
+    /// Whether the backup is on a different disk from the database, or from the keys with PostgreSQL.
+    pub is_off_disk: bool,
     /// The `pg_dump` command that backs up the database, if the installation uses PostgreSQL.
     pub dump_command: Option<String>,
 }
@@ -69,7 +71,9 @@ pub async fn create(
     verify(&pending_backup.temp_path, passphrase).await?;
 
     let size_bytes = pending_backup.finish(overwrite)?;
-    Ok(CreatedBackup { size_bytes, dump_command })
+    let original = settings.sqlite_file().unwrap_or_else(|| settings.keys_dir());
+    let is_off_disk = !files::is_same_disk(&original, file);
+    Ok(CreatedBackup { size_bytes, is_off_disk, dump_command })
 }
 
 /// Fails if a backup at a path that the user chose would destroy anything but an earlier backup.

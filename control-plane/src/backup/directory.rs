@@ -1,6 +1,8 @@
-//! Manages the directory of scheduled backups. Files with other names are never touched.
+//! Manages the directory of scheduled backups. Files with other names, and the backups of other
+//! installations, are never touched.
 
 use super::create::{create, database_size};
+use super::manifest::{InstallationTag, read_installation};
 use super::pending::LOCK_SUFFIX;
 use super::{BackupError, CreatedBackup, Passphrase, files, io_error};
 use hyperverge_control_base::clock;
@@ -11,7 +13,6 @@ use hyperverge_control_store::backups::{BackupFile, BackupStatus};
 use hyperverge_protocol::date;
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use tracing::info;
 
@@ -24,6 +25,15 @@ pub(super) struct LatestBackup {
     pub(super) new_file: Option<BackupFile>,
 }
 
+/// What a scheduled backup needs to know from the running control plane.
+pub(super) struct BackupRequest {
+    pub(super) installation: InstallationTag,
+    pub(super) passphrase: String,
+    pub(super) status: BackupStatus,
+    /// The latest scheduled backup, if it still exists.
+    pub(super) known_file: Option<BackupFile>,
+}
+
 /// Creates a backup, unless the directory has one from the current interval. That backup doesn't
 /// count after a later failure or key rotation, or if it isn't `known_file`, as happens after a
 /// restore or if it is damaged.
@@ -31,17 +41,17 @@ pub(super) struct LatestBackup {
 /// An old backup is deleted only after its replacement has been verified.
 pub(super) async fn back_up_if_due(
     settings: &Settings,
-    status: BackupStatus,
-    known_file: Option<BackupFile>,
+    BackupRequest { installation, passphrase, status, known_file }: BackupRequest,
 ) -> Result<LatestBackup, BackupError> {
     let dir = settings.backup_dir();
     let now = clock::wall();
-    let file = dir.join(file_name(now));
+    let file = dir.join(file_name(now, installation));
     files::create_parent_dirs(&file)?;
 
-    let latest = prune(&dir, settings.backup.keep, now)?;
+    let latest = prune(&dir, installation, settings.backup.keep, now).await?;
     if let Some(started_at) = latest
-        && known_file.is_some_and(|known| known.is_at(&dir.join(file_name(started_at))))
+        && known_file
+            .is_some_and(|known| known.is_at(&dir.join(file_name(started_at, installation))))
         && !status.is_failing()
         && !status.is_outdated()
         && settings.backup.schedule().due_in(latest, now).is_positive()
@@ -52,12 +62,12 @@ pub(super) async fn back_up_if_due(
     if let Some(database) = files::sqlite_file(settings.database.url.expose()) {
         ensure_database_reserve(&database, &dir).await?;
     }
-    let passphrase = Passphrase::new(settings.backup.passphrase.expose())?;
-    let CreatedBackup { size_bytes, dump_command } =
+    let passphrase = Passphrase::new(&passphrase)?;
+    let CreatedBackup { size_bytes, is_off_disk, dump_command } =
         create(settings, &file, true, &passphrase).await?;
-    prune(&dir, settings.backup.keep, now)?;
+    prune(&dir, installation, settings.backup.keep, now).await?;
 
-    let new_file = Some(BackupFile::new(&file, size_bytes));
+    let new_file = Some(BackupFile::new(&file, size_bytes, is_off_disk));
     let file = file.display().to_string();
     match dump_command {
         None => info!(file, size_bytes, "backed up the database and keys"),
@@ -70,15 +80,9 @@ pub(super) async fn back_up_if_due(
 }
 
 /// Fails if `dir` is on the database's disk, and a backup would leave the database too little space.
-pub(super) async fn ensure_database_reserve(
-    database: &Path,
-    dir: &Path,
-) -> Result<(), BackupError> {
-    let device = |path: &Path| fs::metadata(path).map(|file| file.dev()).map_err(io_error(path));
+async fn ensure_database_reserve(database: &Path, dir: &Path) -> Result<(), BackupError> {
     let Some(backup_disk) = files::disk_usage(dir) else { return Ok(()) };
-    let database_blocks = files::disk_usage(database).map(|disk| disk.f_blocks);
-    // Subvolumes and overlays have their own device numbers, but report their disk's size.
-    if device(dir)? != device(database)? && Some(backup_disk.f_blocks) != database_blocks {
+    if !files::is_same_disk(database, dir) {
         return Ok(());
     }
 
@@ -94,21 +98,34 @@ pub(super) async fn ensure_database_reserve(
 
 /// Deletes interrupted backups and all but the latest `keep`, and returns the time of the latest.
 /// Backups dated after `now` are ignored, so that they can't displace current ones.
-fn prune(dir: &Path, keep: u32, now: Timestamp) -> Result<Option<Timestamp>, BackupError> {
-    let mut times = Vec::new();
+async fn prune(
+    dir: &Path,
+    installation: InstallationTag,
+    keep: u32,
+    now: Timestamp,
+) -> Result<Option<Timestamp>, BackupError> {
+    let mut backups = Vec::new();
     let mut obsolete_names = Vec::new();
     for entry in fs::read_dir(dir).map_err(io_error(dir))? {
         let name = entry.map_err(io_error(dir))?.file_name().to_string_lossy().into_owned();
-        times.extend(parse_file_name(&name).filter(|time| *time <= now));
-        let final_name =
-            INCOMPLETE_SUFFIXES.into_iter().find_map(|suffix| name.strip_suffix(suffix));
-        if final_name.and_then(parse_file_name).is_some() {
-            obsolete_names.push(name);
+        let Some((time, ending)) = split_file_name(&name) else { continue };
+        match ending.strip_prefix(&format!("-{installation}.backup")) {
+            Some("") => backups.push((time, name)),
+            Some(suffix) if INCOMPLETE_SUFFIXES.contains(&suffix) => obsolete_names.push(name),
+            // Backups of version 0.6.0 have no tag in their names.
+            None if ending == ".backup"
+                && read_installation(&dir.join(&name)).await == Some(installation) =>
+            {
+                backups.push((time, name));
+            }
+            _ => {}
         }
     }
 
-    times.sort();
-    obsolete_names.extend(times.iter().rev().skip(keep as usize).copied().map(file_name));
+    backups.retain(|(time, _)| *time <= now);
+    backups.sort();
+    let latest = backups.last().map(|(time, _)| *time);
+    obsolete_names.extend(backups.into_iter().rev().skip(keep as usize).map(|(_, name)| name));
     for name in obsolete_names {
         let path = dir.join(name);
         match fs::remove_file(&path) {
@@ -117,37 +134,49 @@ fn prune(dir: &Path, keep: u32, now: Timestamp) -> Result<Option<Timestamp>, Bac
             result => result.map_err(io_error(&path))?,
         }
     }
-    Ok(times.pop())
+    Ok(latest)
 }
 
-fn file_name(time: Timestamp) -> String {
-    date::utc(time.as_millis()).strftime("hyperverge-%Y%m%dT%H%M%SZ.backup").to_string()
+fn file_name(time: Timestamp, installation: InstallationTag) -> String {
+    let time = date::utc(time.as_millis()).strftime("%Y%m%dT%H%M%SZ");
+    format!("hyperverge-{time}-{installation}.backup")
 }
 
-fn parse_file_name(name: &str) -> Option<Timestamp> {
-    let text = name.strip_prefix("hyperverge-")?.strip_suffix("Z.backup")?;
-    let time = Timestamp::from_millis(date::millis(text.parse().ok()?));
-    (file_name(time) == name).then_some(time)
+/// Returns the time in a backup's name, and the rest of the name.
+fn split_file_name(name: &str) -> Option<(Timestamp, &str)> {
+    let (time, ending) = name.strip_prefix("hyperverge-")?.split_once('Z')?;
+    Some((Timestamp::from_millis(date::millis(time.parse().ok()?)), ending))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use uuid::Uuid;
 
-    #[test]
-    fn pruning_deletes_only_old_and_interrupted_scheduled_backups() {
+    #[tokio::test]
+    async fn pruning_deletes_only_own_old_and_interrupted_scheduled_backups() {
         let dir = tempfile::tempdir().unwrap();
-        let name = |secs| file_name(Timestamp::from_secs(secs));
+        let [own, other] = [1, 2].map(|id| InstallationTag::new(Uuid::from_u128(id)));
+        let name = |secs| file_name(Timestamp::from_secs(secs), own);
+        let other_name = file_name(Timestamp::from_secs(1), other);
         let deleted = [name(1), format!("{}.incomplete", name(4))];
-        let kept =
-            [name(2), name(3), name(99), "hyperverge.backup".into(), format!("{}.pgdump", name(1))];
+        let kept = [
+            name(2),
+            name(3),
+            name(99),
+            "hyperverge.backup".into(),
+            "hyperverge-19700101T000001Z.backup".into(),
+            format!("{}.pgdump", name(1)),
+            format!("{other_name}.incomplete"),
+            other_name,
+        ];
         for name in deleted.iter().chain(&kept) {
             fs::write(dir.path().join(name), "").unwrap();
         }
 
-        let latest = prune(dir.path(), 2, Timestamp::from_secs(5)).unwrap();
+        let latest = prune(dir.path(), own, 2, Timestamp::from_secs(5)).await.unwrap();
         assert_eq!(latest, Some(Timestamp::from_secs(3)));
         assert_eq!(deleted.map(|name| dir.path().join(name).exists()), [false; 2]);
-        assert_eq!(kept.map(|name| dir.path().join(name).exists()), [true; 5]);
+        assert_eq!(kept.map(|name| dir.path().join(name).exists()), [true; 8]);
     }
 }

@@ -20,7 +20,9 @@ use hyperverge_control_store::identities::refresh_token_encryption_context;
 use hyperverge_control_store::named_secrets::value_encryption_context;
 use hyperverge_control_store::second_factors::factor_encryption_context;
 use hyperverge_control_store::specs::spec_encryption_context;
-use hyperverge_control_store::{StoreError, Tx, params, smtp_settings, status_subscribers};
+use hyperverge_control_store::{
+    StoreError, Tx, bulk_edits, params, smtp_settings, status_subscribers,
+};
 use uuid::Uuid;
 
 /// The old and new wrapping keys.
@@ -50,6 +52,7 @@ pub(crate) async fn reencrypt_all(
         PREVIOUS_KEYS,
         CHANNELS,
         MONITORS,
+        BULK_EDITS,
         NAMED_SECRETS,
         HEARTBEAT_KEYS,
         SECOND_FACTORS,
@@ -122,6 +125,15 @@ const MONITORS: EncryptedColumn = EncryptedColumn {
     update_sql: "UPDATE monitors SET sealed_spec = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_spec = $4",
     context: |organisation, id| spec_encryption_context(organisation, Id::from_uuid(id)),
+};
+const BULK_EDITS: EncryptedColumn = EncryptedColumn {
+    kind: SecretKind::Monitor,
+    select_sql:
+        "SELECT organisation_id, id, '(unfinished bulk edit)' AS name, sealed_edit AS sealed
+        FROM bulk_edits",
+    update_sql: "UPDATE bulk_edits SET sealed_edit = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_edit = $4",
+    context: bulk_edits::encryption_context,
 };
 const NAMED_SECRETS: EncryptedColumn = EncryptedColumn {
     kind: SecretKind::NamedSecret,

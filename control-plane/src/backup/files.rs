@@ -54,6 +54,15 @@ pub(super) fn disk_usage(path: &Path) -> Option<StatVfs> {
     statvfs(path).ok().filter(|disk| disk.f_blocks > 0)
 }
 
+/// Returns `true` if both paths exist and share a disk.
+pub(super) fn is_same_disk(first: &Path, second: &Path) -> bool {
+    let device = |path: &Path| fs::metadata(path).ok().map(|file| file.dev());
+    let blocks = |path: &Path| disk_usage(path).map(|disk| disk.f_blocks);
+    // Subvolumes and overlays have their own device numbers, but report their disk's size.
+    device(first).is_some_and(|number| Some(number) == device(second))
+        || blocks(first).is_some_and(|count| Some(count) == blocks(second))
+}
+
 /// Locks the parent directory until the returned handle is dropped. Fails if a restore or upgrade
 /// holds the lock.
 pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {

@@ -6,6 +6,7 @@ use hyperverge_control_core::time::Timestamp;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
 use sqlx::{Connection, Row, SqliteConnection};
 use std::path::Path;
+use uuid::Uuid;
 
 /// Backup format version. Increment this when the table or the key encryption changes.
 pub(super) const FORMAT_VERSION: i64 = 1;
@@ -56,6 +57,38 @@ pub(super) async fn is_absent(path: &Path) -> bool {
     let Ok(mut connection) = open_backup(path).await else { return false };
     let query = sqlx::query("SELECT 1 FROM sqlite_master WHERE name = 'hyperverge_backup'");
     matches!(query.fetch_optional(&mut connection).await, Ok(None))
+}
+
+/// Returns the installation that a SQLite backup contains, if the file is readable.
+pub(super) async fn read_installation(backup: &Path) -> Option<InstallationTag> {
+    InstallationTag::read(open_backup(backup).await.ok()?).await.ok()?
+}
+
+/// Tells apart the backups of installations that share a directory. It comes from the first
+/// organisation's ID, which a restore keeps, but a new database with the same keys doesn't.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct InstallationTag(u32);
+
+impl InstallationTag {
+    pub(super) fn new(first_organisation: Uuid) -> Self {
+        // The end of a UUIDv7 is random.
+        let [.., a, b, c, d] = first_organisation.into_bytes();
+        Self(u32::from_be_bytes([a, b, c, d]))
+    }
+
+    /// Returns `None` if the database has no owner yet.
+    pub(super) async fn read(mut connection: SqliteConnection) -> sqlx::Result<Option<Self>> {
+        let query = sqlx::query_scalar("SELECT organisation_id FROM installation");
+        let id = query.fetch_optional(&mut connection).await?;
+        connection.close().await?;
+        Ok(id.map(Self::new))
+    }
+}
+
+impl std::fmt::Display for InstallationTag {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:08x}", self.0)
+    }
 }
 
 impl BackupManifest {

@@ -58,9 +58,9 @@ pub use other_sessions::InUseError;
 pub use passphrase::{Passphrase, PassphraseError, Purpose};
 pub use post_restore::{CleanupSummary, UnsentMessage, clean_up_after_restore};
 pub use reencrypt_report::{ReencryptReport, SecretKind, UnreadableSecret};
-pub use restore::{RestoreOutcome, restore};
+pub use restore::{RestoreOptions, RestoreOutcome, restore};
 pub use rotate::{RotationOutcome, rotate_wrapping_key};
-pub use upgrade::open_store;
+pub use upgrade::{OpenError, open_store};
 pub use vacuum::vacuum;
 
 use hyperverge_control_base::keys::KeyFileError;

@@ -2,7 +2,7 @@
 //!
 //! The sources, in order of precedence, are `--passphrase-file`, `HYPERVERGE_BACKUP_PASSPHRASE`,
 //! `HYPERVERGE_BACKUP_PASSPHRASE_FILE`, the `backup.passphrase` setting, standard input if it isn't
-//! a terminal, and an interactive prompt.
+//! a terminal, and an interactive prompt. The commands fall back on the generated passphrase.
 //!
 //! `--passphrase-file` uses a file's first line, whereas the setting uses the whole file without
 //! surrounding whitespace. Existing backups depend on both, so a restore tries both.
@@ -76,38 +76,44 @@ impl Passphrase {
         }
     }
 
-    /// Reads the passphrase from the first available source. For a backup, an interactive prompt
-    /// asks for it twice.
-    pub fn read(
+    /// Reads the passphrase that an option, a variable or the configuration specifies, if any.
+    pub fn specified(
         file: Option<&Path>,
         configured: &Secret,
         purpose: Purpose,
-    ) -> Result<Self, PassphraseError> {
+    ) -> Result<Option<Self>, PassphraseError> {
         if let Some(path) = file {
-            return Self::from_file(path, purpose);
+            return Self::from_file(path, purpose).map(Some);
         }
         if let Ok(text) = std::env::var(VARIABLE) {
-            return Self::new(&text);
+            return Self::new(&text).map(Some);
         }
         if let Some(path) = std::env::var_os(PASSPHRASE_FILE_ENV) {
-            return Self::from_file(Path::new(&path), purpose);
+            return Self::from_file(Path::new(&path), purpose).map(Some);
         }
-        if !configured.is_empty() {
-            let passphrase = Self::new(configured.expose())?;
-            // The setting has lost the whitespace around the file's text. A pipe can't be reread.
-            let file = std::env::var_os(SETTING_FILE_ENV).map(PathBuf::from);
-            let source = file.filter(|path| path.is_file()).and_then(|path| read_file(&path).ok());
-            return Ok(Self { source: source.unwrap_or(passphrase.source), text: passphrase.text });
+        if configured.is_empty() {
+            return Ok(None);
         }
 
+        let passphrase = Self::new(configured.expose())?;
+        // The setting has lost the whitespace around the file's text. A pipe can't be reread.
+        let file = std::env::var_os(SETTING_FILE_ENV).map(PathBuf::from);
+        let source = file.filter(|path| path.is_file()).and_then(|path| read_file(&path).ok());
+        Ok(Some(Self { source: source.unwrap_or(passphrase.source), text: passphrase.text }))
+    }
+
+    /// Reads the passphrase from standard input. For a backup, a prompt asks for it twice.
+    pub fn ask(purpose: Purpose) -> Result<Self, PassphraseError> {
         let input = io::stdin();
         if !input.is_terminal() {
             return Self::from_input(read_piped(input.lock()), purpose, PassphraseError::ReadStdin);
         }
 
-        let passphrase = Self::new(
-            &prompt_password("Backup passphrase: ").map_err(PassphraseError::ReadStdin)?,
-        )?;
+        let prompt = match purpose {
+            Purpose::Backup => "Backup passphrase (leave empty for the generated one): ",
+            Purpose::Restore => "Backup passphrase: ",
+        };
+        let passphrase = Self::new(&prompt_password(prompt).map_err(PassphraseError::ReadStdin)?)?;
         if purpose == Purpose::Backup
             && prompt_password("Confirm passphrase: ").map_err(PassphraseError::ReadStdin)?
                 != passphrase.text

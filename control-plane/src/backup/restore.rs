@@ -15,7 +15,7 @@ use hyperverge_control_base::keys::{self, KeyFile, KeyKind, Keys};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::time_text::format_utc;
-use hyperverge_control_store::{Store, StoreError};
+use hyperverge_control_store::{Store, StoreError, backups};
 use hyperverge_protocol::date::utc;
 use sqlx::migrate::MigrateError;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
@@ -37,13 +37,21 @@ pub struct RestoreOutcome {
     pub predates_rotation: bool,
 }
 
-/// Restores the backup `file` to the locations in `settings`. If `replace` is set, existing files
-/// are replaced and kept next to the new ones.
+/// How to restore a backup.
+#[derive(Debug)]
+pub struct RestoreOptions {
+    /// Whether to replace existing files, which are kept next to the new ones.
+    pub replace: bool,
+    /// Whether the copy is only for testing the backup, and so must send nothing.
+    pub is_drill: bool,
+    pub revocations: RevocationSource,
+}
+
+/// Restores the backup `file` to the locations in `settings`.
 pub async fn restore(
     settings: &Settings,
     file: &Path,
-    replace: bool,
-    revocation_source: &RevocationSource,
+    options: &RestoreOptions,
     passphrase: &Passphrase,
 ) -> Result<RestoreOutcome, BackupError> {
     let invalid_file =
@@ -58,15 +66,7 @@ pub async fn restore(
         utc(clock::wall().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let key_files = key_files_to_write(settings, &keys)?;
     let predates_rotation = predates_rotation(settings, &keys);
-    let restorer = Restorer {
-        settings,
-        file,
-        keys: &keys,
-        key_files,
-        revocation_source,
-        replace,
-        archive_name,
-    };
+    let restorer = Restorer { settings, file, keys: &keys, key_files, options, archive_name };
 
     let (Preparation { cleanup, revocations }, archived_paths) =
         match (manifest.contents, sqlite_file(settings.database.url.expose())) {
@@ -141,8 +141,7 @@ struct Restorer<'a> {
     file: &'a Path,
     keys: &'a Keys,
     key_files: Vec<KeyFile>,
-    revocation_source: &'a RevocationSource,
-    replace: bool,
+    options: &'a RestoreOptions,
     /// The suffix or directory name under which replaced files are preserved.
     archive_name: String,
 }
@@ -230,9 +229,15 @@ impl Restorer<'_> {
     async fn prepare_and_close(&self, store: Store) -> Result<Preparation, BackupError> {
         let prepare = async {
             let revocations =
-                carry_over_revocations(&store, self.revocation_source, self.settings, self.keys)
+                carry_over_revocations(&store, &self.options.revocations, self.settings, self.keys)
                     .await?;
-            Ok(Preparation { cleanup: clean_up_after_restore(&store).await?, revocations })
+            let cleanup = clean_up_after_restore(&store).await?;
+            if self.options.is_drill {
+                let mut tx = store.begin().await?;
+                backups::mark_as_drill(&mut tx).await?;
+                tx.commit().await?;
+            }
+            Ok(Preparation { cleanup, revocations })
         };
         let preparation = prepare.await;
         store.close().await;
@@ -272,7 +277,7 @@ impl Restorer<'_> {
         let conflicting_path =
             database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
         match conflicting_path {
-            Some(path) if !self.replace => Err(BackupError::Rejected(format!(
+            Some(path) if !self.options.replace => Err(BackupError::Rejected(format!(
                 "{} already exists; add --replace to restore anyway (the existing data is renamed \
                  and kept)",
                 path.display()

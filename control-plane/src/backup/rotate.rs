@@ -37,7 +37,8 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<RotationOutcome,
     let lock_probe =
         file.filter(|file| file.exists()).map(|file| SqliteLockProbe::open(&file)).transpose()?;
     let url = with_application_name(settings.database.url.expose());
-    let store = open_store_at(&url, settings, Reporter::Stderr).await?;
+    let store =
+        open_store_at(&url, settings, Reporter::Stderr).await.map_err(|error| to_error(&error))?;
 
     let keys = keys::load(settings, false, OnMissingKey::Fail).map_err(|error| to_error(&error))?;
     let keys = if settings.keys.wrapping.is_empty() {

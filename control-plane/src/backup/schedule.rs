@@ -1,6 +1,7 @@
 //! Runs scheduled backups, and alerts when one fails or is overdue.
 
-use super::directory::{LatestBackup, back_up_if_due};
+use super::directory::{BackupRequest, LatestBackup, back_up_if_due};
+use super::manifest::InstallationTag;
 use super::{BackupError, io_error};
 use crate::hosting::{self, HealthReport};
 use crate::limits::{BACKUP_LEASE, BACKUP_POLL_INTERVAL, OWNER_POLL_INTERVAL};
@@ -19,7 +20,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 /// The name of the lease, and the ID of the component in incidents.
 const NAME: &str = "backup";
@@ -76,7 +77,7 @@ impl<'a> BackupTask<'a> {
     /// Takes a backup if one is due, and returns the time until the next.
     async fn run_once(&mut self) -> Result<Duration, StoreError> {
         let mut status = self.refresh_status().await?;
-        if !self.settings.backup.is_scheduled() {
+        if !self.settings.has_scheduled_backups() {
             // Close the alert only once, because another replica may be the one that takes backups.
             if !self.has_closed_alert {
                 hosting::report_health(self.shared, NAME, Vec::new()).await?;
@@ -84,10 +85,8 @@ impl<'a> BackupTask<'a> {
             }
             return Ok(BACKUP_POLL_INTERVAL);
         }
-        // On a replacement host, backups of the empty database would displace the ones to restore.
-        if !organisations::is_installed(&mut self.shared.store.read().await?).await? {
-            return Ok(OWNER_POLL_INTERVAL);
-        }
+        let primary = organisations::primary_id(&mut self.shared.store.read().await?).await?;
+        let Some(primary) = primary else { return Ok(OWNER_POLL_INTERVAL) };
         if !hosting::hold_lease(self.shared, NAME, BACKUP_LEASE).await? {
             *self = Self::new(self.shared);
             return Ok(BACKUP_POLL_INTERVAL);
@@ -96,16 +95,25 @@ impl<'a> BackupTask<'a> {
         if status.is_outdated() {
             self.latest = None;
         }
+        let keys = &self.shared.keys;
+        let passphrase = self.settings.backup.effective_passphrase(keys);
         if self.latest.is_none() {
             let mut tx = self.shared.store.begin().await?;
-            let passphrase = self.settings.backup.passphrase.expose();
-            backups::record_passphrase(&mut tx, &self.shared.keys, passphrase).await?;
+            backups::record_passphrase(&mut tx, keys, &passphrase).await?;
+            if backups::is_passphrase_unsaved(&mut tx, keys, &self.settings).await? {
+                info!(
+                    "backups use a generated passphrase; print it with `hyperverge-control-plane \
+                     backup-passphrase`, and store it outside this host"
+                );
+            }
             status = backups::status(&mut tx).await?;
             tx.commit().await?;
         }
         if self.due_in().is_zero() {
             let known_file = self.find_latest_file().await?;
-            match self.back_up(status, known_file).await {
+            let installation = InstallationTag::new(primary.as_uuid());
+            let request = BackupRequest { installation, passphrase, status, known_file };
+            match self.back_up(request).await {
                 Ok(backup) => self.handle_success(backup, status).await?,
                 Err(error) => self.handle_failure(&error, status).await?,
             }
@@ -136,19 +144,16 @@ impl<'a> BackupTask<'a> {
 
     /// Runs the backup on its own thread, so that an unresponsive disk blocks neither other tasks,
     /// the overdue alert nor shutdown.
-    async fn back_up(
-        &self,
-        status: BackupStatus,
-        known_file: Option<BackupFile>,
-    ) -> Result<LatestBackup, BackupError> {
+    async fn back_up(&self, request: BackupRequest) -> Result<LatestBackup, BackupError> {
+        let status = request.status;
         let dir = self.settings.backup_dir();
         let settings = self.settings.clone();
         let (sender, mut receiver) = oneshot::channel();
         let work = move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-            let result = runtime.map_err(io_error(&settings.backup_dir())).and_then(|runtime| {
-                runtime.block_on(back_up_if_due(&settings, status, known_file))
-            });
+            let result = runtime
+                .map_err(io_error(&settings.backup_dir()))
+                .and_then(|runtime| runtime.block_on(back_up_if_due(&settings, request)));
             sender.send(result).ok();
         };
         std::thread::Builder::new().name(NAME.into()).spawn(work).map_err(io_error(&dir))?;
@@ -226,8 +231,8 @@ impl<'a> BackupTask<'a> {
     /// Reads the status, which includes manual backups, and copies it to the metrics.
     async fn refresh_status(&self) -> Result<BackupStatus, StoreError> {
         let status = backups::status(&mut self.shared.store.read().await?).await?;
-        let backup = &self.settings.backup;
-        let max_age = if backup.is_scheduled() { backup.max_age() } else { TimeDelta::ZERO };
+        let is_scheduled = self.settings.has_scheduled_backups();
+        let max_age = if is_scheduled { self.settings.backup.max_age() } else { TimeDelta::ZERO };
         let metrics = &self.shared.metrics;
         metrics.backup_max_age_seconds.set(max_age.as_secs());
         metrics

@@ -1,15 +1,14 @@
 //! Backs up a SQLite database before migrating it, so that an upgrade can be rolled back.
 //!
-//! The previous release must be able to restore this backup. A failed backup is only a warning,
-//! because an installation that doesn't start sends no alerts.
+//! The previous release must be able to restore this backup. If it fails, the database stays as it is,
+//! so that the previous release can still run.
 
-use super::directory::ensure_database_reserve;
-use super::{BackupError, Passphrase, Purpose, create, files, io_error};
+use super::manifest::{InstallationTag, open_read_only, read_installation};
+use super::{BackupError, Passphrase, Purpose, create, database_error, files, io_error};
 use crate::limits::{UPGRADE_LOCK_POLL_INTERVAL, UPGRADE_LOCK_TIMEOUT};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_store::{Store, StoreError, outdated_sqlite_version};
 use std::fs::{self, File};
 use std::io::Write;
@@ -20,6 +19,19 @@ const FILE_PREFIX: &str = "before-upgrade-to-";
 /// The schema of version 0.5.0. Older databases contain plain-text secrets, which the upgrade must
 /// erase from the disk rather than copy.
 const OLDEST_BACKED_UP_SCHEMA: i64 = 51;
+
+/// An error that occurred while opening the database.
+#[derive(Debug, thiserror::Error)]
+pub enum OpenError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(
+        "the database was not upgraded, so the previous version can still run. To continue, fix the \
+         error below, set backup.dir to another disk, or set backup.before_upgrade = false to \
+         upgrade without a backup. The backup failed"
+    )]
+    Backup(#[from] BackupError),
+}
 
 /// Where to report the backup. Only `serve` has a log.
 #[derive(Debug, Clone, Copy)]
@@ -45,7 +57,7 @@ impl Reporter {
 }
 
 /// Opens the database for a command that changes it, taking a backup before any SQLite migration.
-pub async fn open_store(settings: &Settings) -> Result<Store, StoreError> {
+pub async fn open_store(settings: &Settings) -> Result<Store, OpenError> {
     open_store_at(settings.database.url.expose(), settings, Reporter::Stderr).await
 }
 
@@ -54,31 +66,29 @@ pub(crate) async fn open_store_at(
     url: &str,
     settings: &Settings,
     reporter: Reporter,
-) -> Result<Store, StoreError> {
-    let Some(database) = files::sqlite_file(url) else { return Store::open(url).await };
+) -> Result<Store, OpenError> {
+    let Some(database) = files::sqlite_file(url) else { return Ok(Store::open(url).await?) };
     let outdated_version =
         async || outdated_sqlite_version(&database).await.map_err(StoreError::Open);
     if outdated_version().await?.is_none() {
-        return Store::open(url).await;
+        return Ok(Store::open(url).await?);
     }
 
     // The lock also covers the migration, so that a second process neither migrates during the
     // backup nor replaces the backup with migrated data.
     let _lock = wait_for_lock(&database).await?;
-    if let Some(version) = outdated_version().await? {
-        reporter.info("the database needs a migration; backing it up first");
-        match back_up(settings, &database, version).await {
-            Ok(file) => reporter.info(&format!(
-                "backed up the database and keys to {}; to roll back, restore this file with the \
-                 previous version, using {} as the passphrase",
-                file.display(),
-                PassphraseSource::from_settings(settings).describe()
-            )),
-            Err(error) => reporter
-                .warn(&format!("migrating the database without a backup: {}", error_chain(&error))),
-        }
+    match outdated_version().await? {
+        None => {}
+        Some(_) if !settings.backup.before_upgrade => reporter.warn(
+            "migrating the database without a backup, because backup.before_upgrade is false",
+        ),
+        Some(..OLDEST_BACKED_UP_SCHEMA) => reporter.warn(
+            "migrating the database without a backup: a copy would keep the plain-text secrets \
+             that versions before 0.5.0 stored",
+        ),
+        Some(_) => back_up(settings, &database, reporter).await?,
     }
-    Store::open(url).await
+    Ok(Store::open(url).await?)
 }
 
 /// Waits for any other upgrade or restore. Returns `None` if the file system can't lock directories.
@@ -99,48 +109,64 @@ async fn wait_for_lock(database: &Path) -> Result<Option<File>, StoreError> {
 async fn back_up(
     settings: &Settings,
     database: &Path,
-    schema_version: i64,
-) -> Result<PathBuf, BackupError> {
-    if schema_version < OLDEST_BACKED_UP_SCHEMA {
-        let reason = "a copy would keep the plain-text secrets that versions before 0.5.0 stored";
-        return Err(BackupError::Rejected(reason.into()));
-    }
+    reporter: Reporter,
+) -> Result<(), BackupError> {
+    let read_tag = async { InstallationTag::read(open_read_only(database).await?).await };
+    let installation = read_tag.await.map_err(database_error(database.display().to_string()))?;
+    // A database without an owner has nothing to lose.
+    let Some(installation) = installation else { return Ok(()) };
+    reporter.info("the database needs a migration; backing it up first");
 
     let dir = settings.backup_dir();
-    let file = dir.join(format!("{FILE_PREFIX}{}.backup", env!("CARGO_PKG_VERSION")));
+    let stem = format!("{FILE_PREFIX}{}", env!("CARGO_PKG_VERSION"));
+    let mut file = dir.join(format!("{stem}.backup"));
+    if file.exists() && read_installation(&file).await != Some(installation) {
+        file = dir.join(format!("{stem}-{installation}.backup"));
+    }
     files::create_parent_dirs(&file)?;
-    // An interrupted attempt may be using the space that this one needs.
-    fs::remove_file(files::with_suffix(&file, ".incomplete")).ok();
-    ensure_database_reserve(database, &dir).await?;
-    create(settings, &file, true, &PassphraseSource::from_settings(settings).read()?).await?;
+    let passphrase = PassphraseSource::from_settings(settings);
+    create(settings, &file, true, &passphrase.read()?).await?;
 
-    // The backup is usable even if these steps fail.
-    files::inherit_owner(&file).ok();
-    remove_earlier_backups(&dir, &file).ok();
-    Ok(file)
+    // The backup is usable even if this fails.
+    remove_earlier_backups(&file, installation).await.ok();
+    reporter.info(&format!(
+        "backed up the database and keys to {}; to roll back, restore this file with the previous \
+         version, using {} as the passphrase",
+        file.display(),
+        passphrase.describe()
+    ));
+    Ok(())
 }
 
-fn remove_earlier_backups(dir: &Path, latest: &Path) -> Result<(), BackupError> {
+async fn remove_earlier_backups(
+    latest: &Path,
+    installation: InstallationTag,
+) -> Result<(), BackupError> {
+    let dir = files::parent_dir(latest);
     for entry in fs::read_dir(dir).map_err(io_error(dir))?.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let version = name.strip_prefix(FILE_PREFIX).and_then(|rest| rest.strip_suffix(".backup"));
-        if version.is_some() && entry.path() != latest {
-            fs::remove_file(entry.path()).map_err(io_error(dir))?;
+        let path = entry.path();
+        if name.starts_with(FILE_PREFIX)
+            && name.ends_with(".backup")
+            && path != latest
+            && read_installation(&path).await == Some(installation)
+        {
+            fs::remove_file(path).map_err(io_error(dir))?;
         }
     }
     Ok(())
 }
 
 /// The secret that encrypts the keys in the backup.
-enum PassphraseSource<'a> {
+pub(super) enum PassphraseSource<'a> {
     Setting { key: &'static str, value: &'a str },
     File(PathBuf),
 }
 
 impl<'a> PassphraseSource<'a> {
-    /// Falls back to the wrapping key, because storing a generated passphrase would expose keys
-    /// that the operator keeps off this disk.
-    fn from_settings(settings: &'a Settings) -> Self {
+    /// Falls back to the wrapping key, because a rollback can pass that file to the previous release
+    /// without first asking this one for the generated passphrase.
+    pub(super) fn from_settings(settings: &'a Settings) -> Self {
         if !settings.backup.passphrase.is_empty() {
             Self::Setting { key: "backup.passphrase", value: settings.backup.passphrase.expose() }
         } else if let Some(value) = settings.keys.wrapping.expose().lines().next() {
@@ -150,7 +176,7 @@ impl<'a> PassphraseSource<'a> {
         }
     }
 
-    fn read(&self) -> Result<Passphrase, BackupError> {
+    pub(super) fn read(&self) -> Result<Passphrase, BackupError> {
         Ok(match self {
             Self::Setting { value, .. } => Passphrase::new(value)?,
             Self::File(path) => Passphrase::from_file(path, Purpose::Backup)?,

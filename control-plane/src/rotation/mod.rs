@@ -84,7 +84,7 @@ impl KeysCommand {
 
         let is_read_only = matches!(self, Self::List { .. } | Self::Reset { yes: false, .. });
         let store = if is_read_only {
-            Store::open_without_migrating(url).await
+            Store::open_without_migrating(url).await.map_err(Into::into)
         } else {
             crate::backup::open_store(&settings).await
         };

@@ -79,6 +79,9 @@ pub(super) async fn reset(
              new backup."
                 .into(),
         );
+        if lost_kinds.contains(&KeyKind::Wrapping) {
+            lines.push(crate::backup::commands::NEW_PASSPHRASE_ADVICE.into());
+        }
         lines.push(format!(
             "Copy the keys in {} to all other control planes.",
             settings.keys_dir().display()

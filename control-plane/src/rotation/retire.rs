@@ -83,6 +83,9 @@ pub(super) async fn retire(
         ));
     }
     lines.push("Make a new backup, because earlier backups contain the retired key.".into());
+    if kind == KeyKind::Wrapping {
+        lines.push(crate::backup::commands::NEW_PASSPHRASE_ADVICE.into());
+    }
     Ok(lines)
 }
 

@@ -4,6 +4,7 @@ use crate::leases::{self, Event};
 use crate::limits::{BACKUP_LOOKUP_TIMEOUT, MAX_BACKUP_LOOKUPS};
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -21,6 +22,9 @@ pub const FILE_LEASE: &str = "backup_file_seen";
 const FAILED: &str = "backup_failed";
 const KEY_ROTATED: &str = "key_rotated";
 const PASSPHRASE: &str = "backup_passphrase";
+const PASSPHRASE_STORED: &str = "backup_passphrase_stored";
+const COPY_CONFIRMED: &str = "backup_copy_confirmed";
+const DRILL: &str = "restored_as_drill";
 
 /// The latest outcomes of backups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,11 +55,15 @@ impl BackupStatus {
 pub struct BackupFile {
     path: PathBuf,
     size_bytes: u64,
+    /// Whether the file is on a different disk from the data that it protects.
+    #[serde(default)]
+    pub is_off_disk: bool,
 }
 
 impl BackupFile {
-    pub fn new(path: &Path, size_bytes: u64) -> Self {
-        Self { path: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()), size_bytes }
+    pub fn new(path: &Path, size_bytes: u64, is_off_disk: bool) -> Self {
+        let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+        Self { path, size_bytes, is_off_disk }
     }
 
     pub fn is_at(&self, path: &Path) -> bool {
@@ -88,17 +96,20 @@ pub async fn latest_file(tx: &mut Tx, name: &str) -> Result<Option<Event<BackupF
 }
 
 pub async fn status(tx: &mut Tx) -> Result<BackupStatus, StoreError> {
-    // A restore resets these times to zero.
-    let is_set = |time: &Timestamp| *time > Timestamp::UNIX_EPOCH;
-    let key_rotated_at = leases::read_timestamp(tx, KEY_ROTATED).await?.filter(is_set);
+    let key_rotated_at = read_since_restore(tx, KEY_ROTATED).await?;
     let now = tx.now().await?;
     Ok(BackupStatus {
-        completed_at: leases::read_timestamp(tx, COMPLETED).await?.filter(is_set),
-        scheduled_at: leases::read_timestamp(tx, SCHEDULED_FILE).await?.filter(is_set),
-        failed_at: leases::read_timestamp(tx, FAILED).await?.filter(is_set),
+        completed_at: read_since_restore(tx, COMPLETED).await?,
+        scheduled_at: read_since_restore(tx, SCHEDULED_FILE).await?,
+        failed_at: read_since_restore(tx, FAILED).await?,
         // A rotation dated in the future would make every new backup outdated.
         key_rotated_at: key_rotated_at.filter(|time| *time <= now),
     })
+}
+
+/// Reads a stored time, unless a restore has since reset it to zero.
+async fn read_since_restore(tx: &mut Tx, name: &str) -> Result<Option<Timestamp>, StoreError> {
+    Ok(leases::read_timestamp(tx, name).await?.filter(|time| *time > Timestamp::UNIX_EPOCH))
 }
 
 pub async fn record_success(tx: &mut Tx, file: &BackupFile) -> Result<(), StoreError> {
@@ -121,10 +132,52 @@ pub async fn record_passphrase(
     keys: &Keys,
     passphrase: &str,
 ) -> Result<(), StoreError> {
-    let hash = hex::encode(keys.keyed_hash(PASSPHRASE.as_bytes(), passphrase.as_bytes()));
+    let hash = hash_passphrase(keys, passphrase);
     let previous = leases::read_event::<String>(tx, PASSPHRASE).await?;
     if previous.is_some_and(|previous| previous.details != hash) {
         record_key_rotation(tx).await?;
     }
     leases::write_event(tx, PASSPHRASE, &hash).await
+}
+
+fn hash_passphrase(keys: &Keys, passphrase: &str) -> String {
+    hex::encode(keys.keyed_hash(PASSPHRASE.as_bytes(), passphrase.as_bytes()))
+}
+
+/// Records that an owner has stored the current generated passphrase elsewhere.
+pub async fn confirm_passphrase(tx: &mut Tx, keys: &Keys) -> Result<(), StoreError> {
+    let hash = hash_passphrase(keys, &keys.backup_passphrase());
+    leases::write_event(tx, PASSPHRASE_STORED, &hash).await
+}
+
+/// Returns `true` if scheduled backups use a generated passphrase that no owner has confirmed storing.
+pub async fn is_passphrase_unsaved(
+    tx: &mut Tx,
+    keys: &Keys,
+    settings: &Settings,
+) -> Result<bool, StoreError> {
+    if !settings.has_scheduled_backups() || !settings.backup.passphrase.is_empty() {
+        return Ok(false);
+    }
+    let hash = hash_passphrase(keys, &keys.backup_passphrase());
+    let confirmed = leases::read_event::<String>(tx, PASSPHRASE_STORED).await?;
+    Ok(confirmed.is_none_or(|confirmed| confirmed.details != hash))
+}
+
+/// Records that something outside HyperVerge copies this host's backups elsewhere.
+pub async fn confirm_copy(tx: &mut Tx) -> Result<(), StoreError> {
+    leases::write_timestamp(tx, COPY_CONFIRMED).await
+}
+
+pub async fn copy_confirmed_at(tx: &mut Tx) -> Result<Option<Timestamp>, StoreError> {
+    read_since_restore(tx, COPY_CONFIRMED).await
+}
+
+/// Marks a restored database as a drill, until the next restore.
+pub async fn mark_as_drill(tx: &mut Tx) -> Result<(), StoreError> {
+    leases::write_timestamp(tx, DRILL).await
+}
+
+pub async fn is_drill(tx: &mut Tx) -> Result<bool, StoreError> {
+    Ok(read_since_restore(tx, DRILL).await?.is_some())
 }

@@ -35,12 +35,15 @@ pub async fn acquire(
         ON CONFLICT (organisation_id, name) DO UPDATE SET
             fence = CASE WHEN leases.holder = excluded.holder THEN leases.fence ELSE leases.fence + 1 END,
             holder = excluded.holder, held_until = excluded.held_until
-        WHERE leases.holder = excluded.holder OR leases.held_until <= $4
+        WHERE leases.holder = excluded.holder OR leases.held_until <= $4 OR leases.held_until > $6
         RETURNING fence";
 
     let now = tx.now().await?;
     let held_until = now + duration;
-    tx.fetch_optional_as(SQL, params![organisation_id, name, holder, now, held_until], |row| {
+    // A process that crashed while the clock was far ahead must not keep its lease.
+    let implausible = held_until + crate::limits::MAX_POSTPONEMENT;
+    let values = params![organisation_id, name, holder, now, held_until, implausible];
+    tx.fetch_optional_as(SQL, values, |row| {
         Ok(Lease { organisation_id, name, holder, fencing_token: row.get("fence")?, held_until })
     })
     .await

@@ -29,6 +29,7 @@ pub mod api_tokens;
 pub mod assignments;
 pub mod audit;
 pub mod backups;
+pub mod bulk_edits;
 pub mod bulk_mails;
 pub mod certificates;
 pub mod channel_secrets;

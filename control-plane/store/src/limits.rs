@@ -204,3 +204,6 @@ pub const BACKUP_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 pub const MAX_BACKUP_LOOKUPS: usize = 8;
 /// Number of monitors whose regions the readiness checklist loads at a time.
 pub const READINESS_BATCH_SIZE: usize = 1_000;
+
+/// No lease or retry is longer than this, so a later time was written while the clock was wrong.
+pub const MAX_POSTPONEMENT: TimeDelta = TimeDelta::from_days(2);

@@ -54,7 +54,11 @@ pub async fn claim_installation(
 ) -> Result<bool, StoreError> {
     const SQL: &str = "INSERT INTO installation (singleton, organisation_id, owner_id, created_at)
         VALUES (1, $1, $2, $3) ON CONFLICT DO NOTHING";
-    Ok(tx.execute(SQL, params![organisation, owner, now]).await? == 1)
+    let is_claimed = tx.execute(SQL, params![organisation, owner, now]).await? == 1;
+    if is_claimed {
+        crate::retention::write_clock(tx, now).await?;
+    }
+    Ok(is_claimed)
 }
 
 /// Returns the IDs of all organisations.

@@ -56,6 +56,23 @@ pub async fn enqueue_next_due(tx: &mut Tx, now: Timestamp) -> Result<bool, Store
     Ok(true)
 }
 
+/// Corrects the schedules that are due later than their next occurrence, as after a wrong clock.
+pub(crate) async fn reschedule_future_reports(
+    tx: &mut Tx,
+    now: Timestamp,
+) -> Result<(), StoreError> {
+    const SQL: &str = "SELECT * FROM report_schedules WHERE due_at > $1";
+    for row in tx.fetch_all(SQL, params![now + crate::limits::MAX_POSTPONEMENT]).await? {
+        let schedule: StoredSchedule = definitions::read(&row)?;
+        // The margin keeps a small step backwards from repeating the last report.
+        let (_, latest_due_at) = schedule.spec.next_report(now + crate::limits::MAX_POSTPONEMENT);
+        if row.get::<Timestamp>("due_at")? > latest_due_at {
+            schedule_next(tx, row.get("organisation_id")?, &schedule, now).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Sets the schedule's due time to its first occurrence later than `after`.
 pub async fn schedule_next(
     tx: &mut Tx,

@@ -1,8 +1,12 @@
 //! Retention rules, which define how expired rows are deleted from each table.
 
-use super::{StoreError, Tx};
+use super::{StoreError, Tx, leases, report_mails};
+use crate::limits::MAX_POSTPONEMENT;
 use crate::params;
 use hyperverge_control_core::time::Timestamp;
+
+/// The name of the event that stores the retention clock, in milliseconds. Its details survive a restore.
+const CLOCK: &str = "retention_clock";
 
 /// A rule for deleting a table's expired rows. The parameters of `sql` are the cutoff time and the
 /// maximum number of rows.
@@ -295,4 +299,32 @@ pub async fn delete_expired(
     limit: i64,
 ) -> Result<u64, StoreError> {
     tx.execute(rule.sql, params![cutoff, limit]).await
+}
+
+pub async fn read_clock(tx: &mut Tx) -> Result<Option<Timestamp>, StoreError> {
+    Ok(leases::read_event(tx, CLOCK).await?.map(|event| Timestamp::from_millis(event.details)))
+}
+
+pub async fn write_clock(tx: &mut Tx, time: Timestamp) -> Result<(), StoreError> {
+    leases::write_event(tx, CLOCK, &time.as_millis()).await
+}
+
+/// Returns the time to measure the age of data from. Use this instead of [`Tx::now`] for deletions.
+pub async fn now(tx: &mut Tx) -> Result<Timestamp, StoreError> {
+    let now = tx.now().await?;
+    Ok(read_clock(tx).await?.map_or(now, |time| time.min(now)))
+}
+
+/// Brings back work that was postponed while the clock was far ahead, and would otherwise wait until
+/// that time really comes.
+pub async fn reschedule_future_work(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const STATEMENTS: [&str; 3] = [
+        "UPDATE series SET compacted_at = $1 WHERE compacted_at > $2",
+        "UPDATE deliveries SET next_at = $1 WHERE state = 'pending' AND next_at > $2",
+        "UPDATE report_mails SET next_at = $1 WHERE next_at > $2",
+    ];
+    for sql in STATEMENTS {
+        tx.execute(sql, params![now, now + MAX_POSTPONEMENT]).await?;
+    }
+    report_mails::reschedule_future_reports(tx, now).await
 }

@@ -9,7 +9,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// A resource that is managed by a configuration source.
@@ -163,6 +163,19 @@ pub async fn count_by_source(
         GROUP BY source";
     let rows = tx.fetch_all(SQL, params![organisation, now]).await?;
     rows.iter().map(|row| Ok((row.get("source")?, row.get("found")?))).collect()
+}
+
+/// Returns the paths that each source's resources were applied from.
+pub async fn paths_by_source(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
+    const SQL: &str = "SELECT DISTINCT source, paths FROM sources WHERE organisation_id = $1";
+    let mut paths: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for row in tx.fetch_all(SQL, params![organisation]).await? {
+        paths.entry(row.get("source")?).or_default().extend(row.json::<Vec<String>>("paths")?);
+    }
+    Ok(paths)
 }
 
 /// Renames a source, keeping its resources.

@@ -126,6 +126,15 @@ fn incident_cases() -> Vec<RouteCase> {
         case(post.clone(), "/api/v1/imports", Editor, upload_body, 200),
         case(get.clone(), "/api/v1/organisation", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/readiness", Admin, no_body, 200),
+        // The fixture's organisations don't administer the installation.
+        case(post.clone(), "/api/v1/backups/passphrase", Role::Owner, no_body, 403),
+        case(
+            post.clone(),
+            "/api/v1/backups/confirm",
+            Role::Owner,
+            || json!({ "precaution": "copy" }),
+            403,
+        ),
         case(get.clone(), "/api/v1/organisation/smtp", Admin, no_body, 200),
         // The fixture's configuration sets an SMTP server.
         case(Method::PUT, "/api/v1/organisation/smtp", Role::Owner, smtp_body, 409),

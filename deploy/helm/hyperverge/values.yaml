@@ -115,6 +115,7 @@ agents: {}
 #  us-east:
 #    # Ephemeral agents have no persistent volume, and need a token from `hyperverge regions enrol --ephemeral`.
 #    ephemeral: true
+#    # Omit this or set it to null if an autoscaler or `kubectl scale` sets the number of agents.
 #    replicas: 3
 #    tokenSecret: hyperverge-us-east
 

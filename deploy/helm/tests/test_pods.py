@@ -61,6 +61,11 @@ class Pods(unittest.TestCase):
             render_with_agents(eu="replicas: 0")[EU_AGENT_STATEFUL_SET]["spec"]["replicas"], 0
         )
 
+    def test_ephemeral_agents_leave_their_number_to_an_autoscaler(self):
+        resources = render_with_agents(eu="ephemeral: true, replicas: null")
+        deployment = resources[EU_AGENT_STATEFUL_SET.replace("StatefulSet", "Deployment")]
+        self.assertNotIn("replicas", deployment["spec"])
+
     def test_agents_have_time_to_hand_over(self):
         objects = render_with_agents()
         for name in (EU_AGENT_STATEFUL_SET, US_AGENT_DEPLOYMENT):

@@ -3,8 +3,9 @@
 use super::MASK;
 use super::fields::names;
 
-/// Short options that take a password, each with the start of its program's name.
-const PASSWORD_OPTIONS: [(&str, &str); 2] = [("sshpass", "-p"), ("redis-cli", "-a")];
+/// Short options that take a password, each with the start of its program's or subcommand's name.
+const PASSWORD_OPTIONS: [(&str, &str); 3] =
+    [("sshpass", "-p"), ("redis-cli", "-a"), ("login", "-p")];
 /// Database clients that accept a password as `-pPASSWORD`.
 const MYSQL_CLIENTS: [&str; 2] = ["mysql", "mariadb"];
 /// The options of curl that take `user:password`.
@@ -32,6 +33,9 @@ pub(super) fn redact_command_line(line: &str) -> String {
         let secret_start = if word.is_empty() {
             None
         } else if follows_short_option || (is_secret_option(previous) && !word.starts_with('-')) {
+            Some(0)
+        } else if previous.eq_ignore_ascii_case("password") && word.starts_with('\'') {
+            // As in SQL's `ALTER USER app WITH PASSWORD 'secret'`.
             Some(0)
         } else if is_curl && CURL_USER_OPTIONS.contains(&previous) {
             word.find(':').map(|colon| colon + 1)

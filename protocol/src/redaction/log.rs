@@ -89,6 +89,8 @@ mod tests {
             ("+ tool --password @ --verbose\nfailed", "'two words'"),
             ("+ curl -u admin:@ https://a.test/", "hunter2"),
             ("+ /usr/bin/mysqldump -u root -p@ shop", "hunter2"),
+            ("+ docker login -u me -p @ reg.test", "hunter2"),
+            ("ALTER USER app WITH PASSWORD @\n", "'hunter2';"),
             ("sshpass -p @ ssh -p 22 host", "hunter2"),
             ("using @, which expired", "hv_k4Jq81LmZx7Pw2Rt9Vy5"),
             ("+ pg_dump --no-password shop -p 5432 && mkdir -p npm_modules_cache", ""),

@@ -86,6 +86,22 @@ class Backups(FleetCase):
         self.assertEqual(restored_ids, {monitor_id, *heartbeat_ids[: len(restored_ids) - 1]})
         self.assertTrue(other_installation.api.items(f"monitors/{monitor_id}/results"))
 
+    def test_shared_directory_keeps_the_backups_of_both_installations(self) -> None:
+        (self.directory / "other").mkdir()
+        settings = {"backup.dir": str(self.disk)}
+        with closing(Installation(BIN_DIR, self.directory / "other", settings)) as other:
+            other.open()
+            wait_for("the other installation's backup", self.list_backups)
+        (other_backup,) = self.list_backups()
+
+        self.start_control_plane({**self.schedule_settings, "backup.keep": 1})
+        seen = {other_backup}
+        wait_for("three backups", lambda: seen.update(self.list_backups()) or len(seen) > 3)
+        self.assertTrue(other_backup.exists())
+        items = {item["id"]: item["ready"] for item in self.api.call("GET", "readiness")["items"]}
+        self.assertNotIn("backup_passphrase", items)
+        self.assertIn("backup_copy", items)
+
     def take_manual_backup(self) -> Path:
         self.control_plane.run("backup", self.directory / "manual")
         return self.directory / "manual"
@@ -115,20 +131,16 @@ class Backups(FleetCase):
         self.assertEqual(len({str(notification) for notification in self.notifications}), 2)
 
     def test_scheduled_backup_leaves_room_for_database_and_manual_backup_counts(self) -> None:
-        self.start_control_plane({"database.url": f"sqlite://{self.disk}/control-plane.db"})
+        database = f"sqlite://{self.disk}/control-plane.db"
+        self.start_control_plane({"database.url": database, "backup.enabled": False})
         self.fill_disk(free_bytes=19 * MIB)
-        self.control_plane.configure(self.schedule_settings)
+        self.control_plane.configure({**self.schedule_settings, "backup.enabled": True})
         self.reload_config()
         self.wait_for_notification("must leave 20 MiB for the database")
         self.assertEqual((self.list_backups(), self.api.metric(LAST_SUCCESS_METRIC)), ([], 0))
 
         self.take_manual_backup()
-        self.control_plane.settings = {
-            key: value
-            for key, value in self.control_plane.settings.items()
-            if key not in self.schedule_settings
-        }
-        self.control_plane.configure({})
+        self.control_plane.configure({"backup.enabled": False})
         self.reload_config()
         self.wait_for_notification("no longer configured")
         self.assertGreater(self.api.metric(LAST_SUCCESS_METRIC), 0)

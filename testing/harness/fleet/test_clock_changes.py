@@ -1,4 +1,4 @@
-"""Tests that monitors show correct times after the control plane's clock moves backwards."""
+"""Tests that history and monitors' times survive a wrong clock on the control plane."""
 
 import time
 from pathlib import Path
@@ -38,3 +38,22 @@ class ClockChanges(FleetCase):
         self.failing.add("shop")
         # The outage may start slightly before `failed_at`, because a check may already be running.
         self.wait_for_current_verdict("down", failed_at - 1)
+
+    def test_history_survives_a_start_with_a_clock_years_ahead(self) -> None:
+        self.start_control_plane()
+        self.create_monitor("shop")
+        entries = self.api.items("audit-log")
+
+        [library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
+        variables = [f"LD_PRELOAD={library}", "FAKETIME=+730d", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        with self.installation.control_plane_stopped(kill=False):
+            self.control_plane.prefix = ["env", *variables]
+        self.api.log_in()
+        last_run = 'hyperverge_task_last_success_timestamp_seconds{task="retention"}'
+        wait_for("a run of retention", lambda: self.api.metric(last_run) > 0)
+
+        with self.installation.control_plane_stopped(kill=True):
+            self.control_plane.prefix = []
+        self.api.log_in()
+        remaining_ids = {entry["id"] for entry in self.api.items("audit-log")}
+        self.assertLessEqual({entry["id"] for entry in entries}, remaining_ids)

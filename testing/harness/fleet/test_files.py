@@ -171,20 +171,47 @@ class Files(FleetCase):
         stdout = self.run_cli("sources", "list").stdout
         self.assertRegex(stdout, rf"renamed +{list(source_by_name.values()).count(source)}")
 
-    def test_diff_warns_about_adoption_and_unread_directories(self):
+    def monitor_names(self) -> list[str]:
+        return [monitor["name"] for monitor in self.api.items("monitors")]
+
+    def write_monitor(self, path: str) -> None:
+        monitor = {"name": Path(path).stem, "target": f"http://{UNUSED_ADDRESS}/"}
+        self.write(path, {"kind": "Monitor"} | monitor)
+
+    def test_prune_follows_moved_files_but_spares_other_directories(self) -> None:
+        self.start_control_plane()
+        for path in ("a/a1.json", "a/a2.json", "a/a3.json", "b/b1.json"):
+            self.write_monitor(path)
+        self.apply("a")
+        self.assertEqual(self.apply("b")["unread_paths"], ["a"])
+        self.assertEqual(self.monitor_names(), ["a1", "a2", "a3", "b1"])
+
+        # An old commit doesn't have the other job's directory.
+        (self.repository / "b/b1.json").unlink()
+        (self.repository / "b").rmdir()
+        (self.repository / "a").rename(self.repository / "moved")
+        (self.repository / "moved/a3.json").unlink()
+        self.apply("moved/a1.json", "-f", "moved/a2.json")
+        self.assertEqual(self.monitor_names(), ["a1", "a2", "b1"])
+
+        self.apply("moved/a1.json")
+        self.assertEqual(self.monitor_names(), ["a1", "a2", "b1"])
+
+    def test_diff_needs_the_variables_in_names(self) -> None:
+        self.start_control_plane()
+        monitor = {"kind": "Monitor", "name": "${ENV}-www", "target": f"http://{UNUSED_ADDRESS}/"}
+        path = self.write("a.json", monitor)
+        stderr = self.run_cli("diff", "-f", path, "--allow-unset", codes=[1]).stderr
+        self.assertIn("name uses the unset variable ENV", stderr)
+
+    def test_adoption_and_takeover_need_their_flags(self):
         self.start_control_plane()
         self.create_monitor("a")
-        for name in "ab":
-            self.write(
-                f"{name}/one.json",
-                {"kind": "Monitor", "name": name, "target": f"http://{UNUSED_ADDRESS}/"},
-            )
-        stdout = self.run_cli("apply", "-f", "a", "--yes").stdout
+        self.write_monitor("a/a.json")
+        stdout = self.run_cli("apply", "-f", "a", "--yes", "--adopt").stdout
         self.assertIn("will now be managed as code (repository)", stdout)
-        stdout = self.run_cli("diff", "-f", "b", "--prune", codes=[7]).stdout
-        self.assertIn("Warning: this resource may be defined in a,", stdout)
 
-        rejected_run = self.run_cli("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
+        rejected_run = self.run_cli("apply", "-f", ".", "--source", "other", "--yes", "--adopt", codes=[5])
         self.assertNotIn("created", rejected_run.stdout)
         self.assertIn("--take-over", rejected_run.stderr)
 
@@ -209,8 +236,8 @@ class Files(FleetCase):
         self.write("b.json", manual_monitor)
 
         revisions_before = self.revisions_by_id()
-        stderr = self.run_cli("diff", "-f", ".", "--strict", codes=[5]).stderr
-        self.assertRegex(stderr, r"b.json:1: manual name.*--take-over")
+        stderr = self.run_cli("diff", "-f", ".", codes=[5]).stderr
+        self.assertRegex(stderr, r"b.json:1: manual name.*--adopt")
 
         [rejected_item] = self.apply(".", "--strict", codes=[5])["items"]
         self.assertEqual(
@@ -235,7 +262,7 @@ class Files(FleetCase):
             self.assertEqual([item["name"] for item in items], names)
 
         self.write("b.json", manual_monitor | {"revision": 1})
-        stderr = self.run_cli("apply", "-f", ".", "--strict", "--yes", codes=[5]).stderr
+        stderr = self.run_cli("apply", "-f", ".", "--yes", codes=[5]).stderr
         self.assertIn("b.json:1: manual", stderr)
 
     def test_export_keeps_windows_that_share_a_name(self) -> None:

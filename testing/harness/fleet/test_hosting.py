@@ -67,7 +67,7 @@ class Hosting(FleetCase):
             [binary, "backup", "-", *config], env=environment, capture_output=True, check=True
         )
         self.assertIn(b"standard output: database and keys", backup.stderr)
-        self.assertEqual(list(self.directory.glob("*backup*")), [])
+        self.assertEqual(list(self.directory.glob("*.backup*")), [])
 
         (self.directory / "copy").write_bytes(backup.stdout)
         self.create_monitor("later")

@@ -90,7 +90,7 @@ class MinimumVersion(FallbackCase):
             "channels edit hook --no-send-resolved",
             "channels edit hook --set send_resolved=true",
             "export --into exported",
-            "apply -f exported --source git --yes",
+            "apply -f exported --source git --yes --strict --take-over",
             "diff -f exported --source git",
             "status",
             "agents list",

@@ -56,6 +56,7 @@ class Production(ShellCase):
             "an email alert",
             lambda: any("[DOWN]" in mail["subject"] for mail in self.installation.mailbox.emails),
         )
+        self.api.call("POST", "backups/confirm", {"precaution": "copy"})
         wait_for("everything but HTTPS", lambda: self.unready_items() == ["https"])
 
         self.installation.agents["ap"].shut_down()

@@ -176,6 +176,13 @@ class Reviews(ShellCase):
             "only replaced a secret", self.shell("hyperverge monitors revert shop", 1).stderr
         )
 
+    def test_revert_does_not_mix_two_urls(self) -> None:
+        self.start_with_cli()
+        url = f"http://{self.target}/v1"
+        self.create_monitor("shop", target=f"{url}/k4Jq81LmZx7Pw2Rt9Vy5/cards")
+        self.api.call("PATCH", "monitors/shop", {"target": f"{url}/Qz8rTe4fLV9Kxa7Nw3Hb/invoices"})
+        self.assertIn("has a hidden part", self.shell("hyperverge monitors revert shop", 1).stderr)
+
     def test_console(self):
         self.start_installation()
         browser = Browser(self, "reviews.mjs")

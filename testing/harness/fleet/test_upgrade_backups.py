@@ -7,6 +7,7 @@ contacted.
 
 import fcntl
 import os
+import shutil
 import sqlite3
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -51,11 +52,12 @@ class UpgradeBackups(FleetCase):
 
     def test_first_start_takes_a_backup_that_restores(self) -> None:
         """Set RELEASED_BIN to the 0.6.0 binaries to restore the backup with that version."""
-        (self.backup_dir / "before-upgrade-to-0.6.0.backup").touch()
+        shutil.copy(self.database, self.backup_dir / "before-upgrade-to-0.6.0.backup")
         for command in (["keys", "list"], ["keys", "reset"], ["check-config"]):
             self.control_plane.run(*command)
         self.assertEqual(schema_version(self.database), self.released_schema)
 
+        self.control_plane.configure({"backup.enabled": False})
         for _ in range(2):
             self.control_plane.start_and_wait()
             self.control_plane.shut_down()
@@ -63,6 +65,8 @@ class UpgradeBackups(FleetCase):
 
         if released_dir := os.environ.get("RELEASED_BIN"):
             self.control_plane.path = Path(released_dir) / self.control_plane.path.name
+            del self.control_plane.settings["backup.enabled"]
+            self.control_plane.configure({})
         key_file = self.directory / "keys/wrapping.key"
         self.control_plane.run("restore", "--replace", "--passphrase-file", key_file, backup)
         self.control_plane.start_and_wait()
@@ -76,15 +80,30 @@ class UpgradeBackups(FleetCase):
         self.assertEqual(sum("backed up" in output for output in outputs), 1)
         self.control_plane.run("restore", "--replace", self.assert_single_backup())
 
-    def test_upgrade_continues_without_room_for_a_backup(self) -> None:
+    def test_upgrade_stops_without_room_for_a_backup(self) -> None:
         mount = ["mount", "-t", "tmpfs", "-o", "size=1m", "none", self.backup_dir]
         subprocess.run(mount, check=True)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.backup_dir], check=True)
 
-        self.control_plane.start_and_wait()
-        self.control_plane.shut_down()
-        self.assertIn("without a backup: not enough disk space", self.control_plane.log.read_text())
+        output = self.control_plane.run("serve", code=1)
+        self.assertRegex(output, r"backup\.before_upgrade = false.*not enough disk space")
+        self.assertEqual(schema_version(self.database), self.released_schema)
         self.assertEqual(list(self.backup_dir.iterdir()), [])
+
+        self.control_plane.configure({"backup.before_upgrade": False})
+        self.control_plane.start_and_wait()
+
+    def test_upgrade_keeps_the_backup_of_another_installation(self) -> None:
+        version = self.control_plane.run("--version").split()[-1]
+        other_backup = self.backup_dir / f"before-upgrade-to-{version}.backup"
+        shutil.copy(self.database, other_backup)
+        with closing(sqlite3.connect(other_backup)) as connection, connection:
+            connection.execute("UPDATE installation SET organisation_id = zeroblob(16)")
+        contents = other_backup.read_bytes()
+
+        self.control_plane.run("keys", "rotate", "link")
+        self.assertTrue(other_backup.read_bytes() == contents)
+        self.assertEqual(len(list(self.backup_dir.iterdir())), 2)
 
     def test_backups_exclude_each_other_with_a_separate_lock_file(self) -> None:
         self.control_plane.configure({"backup.passphrase": "a passphrase that is long enough"})

@@ -9,7 +9,7 @@ pub(super) fn add_required_role(path: &str, is_write: bool, operation: &mut Oper
     let role = match segments[..] {
         _ if operation.security.is_some() => return,
         ["api-tokens" | "audit-log" | "capacity" | "enrollment-tokens" | "people", ..] => "admin",
-        ["organisation", "smtp", ..] if is_write => "owner",
+        ["backups", ..] | ["organisation", "smtp", ..] if is_write => "owner",
         ["organisation", "smtp"] | ["readiness"] => "admin",
         ["agents" | "organisation" | "sources", ..] if is_write => "admin",
         ["auth" | "backtests" | "me", ..] | ["routes", "test"] => "viewer",

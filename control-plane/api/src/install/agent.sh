@@ -49,7 +49,7 @@ roll_back() {
     if [ -z "$was_installed" ]; then
         case $kind in
             deb) apt purge hyperverge-agent ;;
-            rpm) as_root rpm --erase hyperverge-agent ;;
+            rpm) when_unlocked rpm --erase hyperverge-agent ;;
         esac || true
         as_root rm -rf /var/lib/hyperverge-agent "$CONFIG.rpmsave"
     fi

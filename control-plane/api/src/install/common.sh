@@ -11,20 +11,33 @@ CONFIG=/etc/hyperverge/agent.toml
 PROXY_FILE=/etc/hyperverge/agent.env
 AGENT_COMMAND_SECONDS=120
 STALLED_DOWNLOAD_SECONDS=60
+PACKAGE_LOCK_SECONDS=300
 PATH=$PATH:/usr/sbin:/sbin
 
 has_command() { command -v "$1" >/dev/null 2>&1; }
 fail() { printf '%s\n' "$*" >&2; exit 1; }
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi; }
+uptime_seconds() { cut -d . -f 1 /proc/uptime; }
 
 # is_older VERSION OTHER_VERSION
 is_older() { [ "$(printf '%s\n' "$1" "$2" | sort -V | head -n 1)" != "$2" ]; }
 
+# Runs the agent with the variables in the file "$0". Like systemd, this never evaluates their values.
+# shellcheck disable=SC2016
+RUN_WITH_VARIABLES='
+    apostrophe=$(printf "\047") whitespace=$(printf " \t\r")
+    [ ! -r "$0" ] || while IFS=$whitespace read -r line || [ -n "$line" ]; do
+        name=${line%%=*} value=${line#*=}
+        case $name in "$line" | "" | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac
+        case $value in \"*\" | "$apostrophe"*"$apostrophe") value=${value#?} && value=${value%?} ;; esac
+        export "$name=$value"
+    done <"$0"
+    exec /usr/bin/hyperverge-agent "$@"'
+
 # Runs an agent command with the same user and proxy settings as the service.
 agent() {
-    # shellcheck disable=SC2016
     as_root runuser -u hyperverge-agent -- timeout --foreground --signal KILL $AGENT_COMMAND_SECONDS \
-        env -i sh -c 'set -a; [ ! -r "$0" ] || . "$0"; exec /usr/bin/hyperverge-agent "$@"' "$PROXY_FILE" "$@"
+        env -i sh -c "$RUN_WITH_VARIABLES" "$PROXY_FILE" "$@"
 }
 
 detect_platform() {
@@ -77,15 +90,28 @@ check_glibc() {
     fi
 }
 
-# Waits for the dpkg lock, which other processes often hold just after the first boot.
+# Runs a package manager as root, and retries while another process holds one of its locks, as often happens just
+# after the first boot. rpm waits by itself only on a terminal, and apt only for dpkg's lock.
+when_unlocked() {
+    lock_deadline=$(($(uptime_seconds) + PACKAGE_LOCK_SECONDS))
+    until lock_output=$(as_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive "$@" 2>&1); do
+        case $lock_output in
+            *"transaction lock"*"temporarily unavailable"* | *"Could not get lock"*)
+                [ "$(uptime_seconds)" -ge $lock_deadline ] || { sleep 1; continue; }
+                ;;
+        esac
+        printf '%s\n' "$lock_output" >&2
+        return 1
+    done
+}
+
 apt() {
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get --yes -o Dpkg::Use-Pty=0 \
-        -o DPkg::Lock::Timeout=300 -o Dpkg::Options::=--force-confold "$@"
+    when_unlocked apt-get --yes -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold "$@"
 }
 
 install_package() {
     case $kind in
         deb) apt install --no-remove "$package_file" ;;
-        rpm) as_root rpm --upgrade --replacepkgs --nosignature "$package_file" ;;
+        rpm) when_unlocked rpm --upgrade --replacepkgs --nosignature "$package_file" ;;
     esac
 }

@@ -42,7 +42,8 @@ read_u32() { od -An -tu4 --endian=big -j "$2" -N 4 "$1"; }
 save_rpm() {
     rpm --query --list hyperverge-agent | copy_package_files "$1"
     # Use a pipe, because SELinux restricts the files that rpmdb can access.
-    rpmdb --exportdb | cat >"$1/headers"
+    # shellcheck disable=SC2016
+    when_unlocked sh -c 'rpmdb --exportdb | cat >"$0" && [ -s "$0" ]' "$1/headers"
     digest=$(rpm --query --queryformat '%|SHA256HEADER?{%{SHA256HEADER}}:{%{SHA1HEADER}}|' hyperverge-agent)
     match=$(grep --text --byte-offset --only-matching --fixed-strings "$digest" "$1/headers")
 
@@ -58,16 +59,23 @@ save_rpm() {
     rm "$1/headers"
 }
 
+# Restores the files, without waiting for rpm's lock. The caller restores the configuration.
 restore_rpm() {
-    # The caller restores the configuration, so rpm need not leave a copy behind.
-    rm -f "$CONFIG"
-    if rpm --quiet --query hyperverge-agent; then
-        rpm --erase --allmatches --nodeps --noscripts hyperverge-agent
-    fi
+    rpm --query --list hyperverge-agent | while IFS= read -r path; do
+        if [ -f "$path" ] && [ "$path" != "$CONFIG" ] && [ ! -e "$1/files$path" ]; then
+            rm -f "$path"
+        fi
+    done
     (cd "$1/files" && find . ! -type d) | while IFS= read -r path; do
         mkdir -p "/${path%/*}"
         cp --archive --remove-destination "$1/files/$path" "/$path"
     done
-    # shellcheck disable=SC2002
-    cat "$1/header" | rpmdb --importdb
+}
+
+restore_rpm_database() {
+    if rpm --quiet --query hyperverge-agent; then
+        when_unlocked rpm --erase --justdb --allmatches --nodeps --noscripts hyperverge-agent
+    fi
+    # shellcheck disable=SC2016
+    when_unlocked sh -c 'cat "$0" | rpmdb --importdb' "$1/header"
 }

@@ -72,7 +72,6 @@ downloaded_version() {
 }
 
 service_property() { systemctl show --value --property "$1" hyperverge-agent; }
-uptime_seconds() { cut -d . -f 1 /proc/uptime; }
 
 has_run_checks() {
     curl --silent --noproxy '*' --max-time $METRICS_SECONDS $METRICS_URL | grep -q '^monitor_checks_executed_total{.*} [1-9]'
@@ -122,6 +121,8 @@ restore_snapshot() {
     systemctl daemon-reload
     systemctl reset-failed hyperverge-agent || true
     systemctl restart hyperverge-agent
+    # This comes last, so that the agent runs even if rpm stays locked.
+    [ "$kind" = deb ] || restore_rpm_database "$PENDING_SNAPSHOT"
     rm -r "$PENDING_SNAPSHOT"
 }
 

@@ -16,3 +16,5 @@ pub const MAX_REPORT_SCHEDULES: i64 = 1_000;
 pub const MAX_MONITORS_PER_EXPIRATION: usize = 20;
 /// Maximum number of audit log entries read to find the authors of a page of monitor revisions.
 pub const MAX_REVISION_AUDIT_ENTRIES: i64 = 1_000;
+/// Number of renames read at a time to update the references in old revisions.
+pub const RENAME_BATCH_SIZE: i64 = 1_000;

@@ -45,8 +45,14 @@ pub const MAX_APPLY_RESOURCE_BYTES: usize = 4 * MIB;
 /// Maximum total size of the diffs in an apply response. Further resources are listed without a
 /// diff.
 pub const MAX_APPLY_DIFF_BYTES: usize = 32 * MIB;
-/// Maximum number of monitors in a bulk update.
-pub const MAX_BULK_UPDATE_MONITORS: usize = 1_000;
+/// Maximum time that a request waits for its bulk update, which continues afterwards.
+pub const BULK_UPDATE_TIMEOUT: Duration = Duration::from_mins(15);
+/// Maximum time that a bulk update waits for the organisation's previous one.
+pub const BULK_UPDATE_QUEUE_TIMEOUT: Duration = Duration::from_secs(25);
+/// How often a waiting bulk update tries to start.
+pub const BULK_UPDATE_QUEUE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// A bulk update that hasn't advanced for this long is resumed by any replica.
+pub const BULK_UPDATE_STALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of monitors updated per transaction in a bulk update.
 pub const BULK_UPDATE_BATCH_SIZE: usize = 25;
 /// Maximum body size for `POST /imports`. This includes Base64 encoding, which makes files a third

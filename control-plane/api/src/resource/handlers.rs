@@ -1,11 +1,12 @@
 //! The HTTP handlers that all resources share.
 
+use super::patch::complete_put;
 use super::request::ParsedBody;
 use super::{
     Access, Context, Identity, Input, IssuedSecret, Kind, ListFilter, Listed, Loadable, Loaded,
     ResourceRequest, Writable, apply_patch, changes,
 };
-use crate::input::{JsonBody, Params};
+use crate::input::JsonBody;
 use crate::page::{ListQuery, Page, Paged};
 use crate::precondition::{Version, etag, versioned_response};
 use crate::teams::{self, Owned};
@@ -15,16 +16,16 @@ use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use http::{Method, StatusCode};
 use hyperverge_control_store::{audit, sources};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Map, Value};
 
-/// Unknown parameters are ignored, because released versions didn't read a `PATCH`'s query string.
-#[derive(Deserialize, utoipa::IntoParams)]
+/// The query parameter that a `PATCH` may have.
+#[derive(utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct PatchQuery {
-    /// Set to `true` to apply the body as a JSON merge patch (RFC 7396), which merges nested objects
-    /// and resets fields that are `null`. Otherwise nested objects are replaced, except in monitors.
-    pub merge: Option<bool>,
+    /// Has no effect, because every `PATCH` is a JSON merge patch (RFC 7396).
+    #[expect(dead_code, reason = "only the OpenAPI document uses it")]
+    merge: Option<bool>,
 }
 
 enum Body<T> {
@@ -116,13 +117,13 @@ pub(super) async fn write<R: Writable>(
         Body::Complete(parsed) if is_new => (parsed.draft, None),
         Body::Complete(parsed) => {
             let current = lock::<R>(&mut ctx, &request, new_name.as_deref()).await?;
-            (parsed.for_update(current.view.identity())?, Some(current))
+            let draft = parsed.for_update(current.view.identity())?;
+            (complete_put(&current.view, &body, draft)?, Some(current))
         }
         Body::Patch(parsed) => {
-            let Params(PatchQuery { merge }) = Params::from_uri(&request.uri)?;
             let current = lock::<R>(&mut ctx, &request, new_name.as_deref()).await?;
             let patch = parsed.for_update(current.view.identity())?;
-            (apply_patch(&current.view, patch, merge == Some(true))?, Some(current))
+            (apply_patch(&current.view, patch)?, Some(current))
         }
     };
 

@@ -1,6 +1,5 @@
 //! Describes each kind of resource as data, so that most shared code needn't be generic.
 
-use super::PatchStyle;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Role;
@@ -41,8 +40,6 @@ pub(crate) struct Kind {
     pub kept_by_apply: &'static [&'static str],
     /// Moves values that were given in an alternative field to their canonical field.
     pub normalise: fn(&mut Document),
-    /// How `PATCH` works without `merge=true`.
-    pub patch_style: PatchStyle,
     /// Whether an update can rewrite thousands of other rows.
     pub has_bulk_updates: bool,
     /// Whether a rename's audit entry has the new name as its subject, rather than the old one.
@@ -81,7 +78,6 @@ impl Kind {
             read_only_fields: &[],
             kept_by_apply: &[],
             normalise: |_| {},
-            patch_style: PatchStyle::Merge,
             has_bulk_updates: false,
             audits_new_name: false,
             delete_action: "deleted",

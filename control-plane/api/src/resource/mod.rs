@@ -17,7 +17,7 @@ pub(crate) use changes::{Loaded, Saved, delete, load, require, save};
 pub(crate) use endpoints::Endpoints;
 pub(crate) use handlers::PatchQuery;
 pub(crate) use kind::{Kind, Schemas, UNKNOWN_REFERENCE};
-pub(crate) use patch::{PatchStyle, apply_patch, match_header_case, merge_patch};
+pub(crate) use patch::{apply_patch, match_header_case, merge_patch};
 pub(crate) use request::{ParsedBody, ResourceRequest, immutable_field_errors};
 
 use crate::input::JsonBody;
@@ -97,9 +97,14 @@ pub(crate) trait Writable: Loadable + Auditable {
         async { Ok(None) }
     }
 
-    /// Adjusts a patch, or the document that it is about to be applied to. `merge` is the request's
-    /// `merge` parameter.
-    fn adjust_patch(_target: &mut Value, _patch: &mut Map<String, Value>, _merge: bool) {}
+    /// Adjusts a patch, or the document that it is about to be applied to.
+    fn adjust_patch(_target: &mut Value, _patch: &mut Map<String, Value>) {}
+
+    /// Returns the fields that keep their values if the body of a `PUT` omits them, because their
+    /// defaults would widen an audience or delete records.
+    fn kept_by_put(&self, _body: &Value) -> &'static [&'static str] {
+        &[]
+    }
 
     /// Validates a request, and stores it as a new row or in place of the locked `old_row`. If
     /// nothing changes, this must return the old row with the same revision.

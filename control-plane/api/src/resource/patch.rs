@@ -1,51 +1,51 @@
-//! Turns a `PATCH` into a complete request, by applying it to the resource's current response.
+//! Turns a `PATCH` or `PUT` into a complete request, using the resource's current response.
 
 use super::Writable;
 use crate::Problem;
 use crate::input::JsonBody;
 use hyperverge_protocol::json::{Draft, merge_problems};
+use hyperverge_protocol::problem::FieldProblem;
 use serde_json::{Map, Value};
 
-/// How a patch is applied. New resources use `Merge`; the other styles are documented API behaviour.
-#[derive(Clone, Copy)]
-pub(crate) enum PatchStyle {
-    /// JSON merge patch (RFC 7396).
-    Merge,
-    /// Each top-level field is replaced, and `null` restores its default.
-    Replace,
-    /// Like `Replace`, but `null` only resets the listed fields and is otherwise ignored.
-    ReplaceIgnoringNull { except: &'static [&'static str] },
-}
-
-impl PatchStyle {
-    fn apply(self, target: &mut Value, mut patch: Map<String, Value>) {
-        match self {
-            Self::Merge => return merge_patch(target, patch.into()),
-            Self::Replace => {}
-            // Keep unknown fields, so that validation reports them.
-            Self::ReplaceIgnoringNull { except } => patch.retain(|field, value| {
-                !value.is_null() || except.contains(&field.as_str()) || target.get(field).is_none()
-            }),
-        }
-        for (field, value) in patch {
-            target[field] = value;
-        }
-    }
-}
-
-/// Applies `patch` as a merge patch if `merge` is set, and otherwise in the resource's own style.
+/// Applies a JSON merge patch to `current`.
 pub(crate) fn apply_patch<R: Writable>(
     current: &R,
     mut patch: Draft<Map<String, Value>>,
-    merge: bool,
 ) -> Result<Draft<R::Request>, Problem> {
     let mut target = serde_json::to_value(current).map_err(Problem::internal)?;
-    R::adjust_patch(&mut target, &mut patch.value, merge);
-    let style = if merge { PatchStyle::Merge } else { R::KIND.patch_style };
-    style.apply(&mut target, patch.value);
+    R::adjust_patch(&mut target, &mut patch.value);
+    merge_patch(&mut target, patch.value.into());
+    reparse::<R>(&target, patch.problems)
+}
 
-    let Draft { value, problems } = R::KIND.parse(&JsonBody(target.to_string().into()))?.draft;
-    Ok(Draft { value, problems: merge_problems(patch.problems, problems) })
+/// Adds the stored values of [`Writable::kept_by_put`] to `draft`, which was parsed from `body`.
+pub(super) fn complete_put<R: Writable>(
+    current: &R,
+    body: &JsonBody,
+    draft: Draft<R::Request>,
+) -> Result<Draft<R::Request>, Problem> {
+    let mut request = Value::Object(R::KIND.parse(body)?.draft.value);
+    let mut omitted = current.kept_by_put(&request).to_vec();
+    omitted.retain(|field| request[field].is_null());
+    if omitted.is_empty() {
+        return Ok(draft);
+    }
+
+    let stored = serde_json::to_value(current).map_err(Problem::internal)?;
+    for field in omitted {
+        if let Some(value) = stored.get(field) {
+            request[field] = value.clone();
+        }
+    }
+    reparse::<R>(&request, draft.problems)
+}
+
+fn reparse<R: Writable>(
+    request: &Value,
+    earlier_problems: Vec<FieldProblem>,
+) -> Result<Draft<R::Request>, Problem> {
+    let Draft { value, problems } = R::KIND.parse(&JsonBody(request.to_string().into()))?.draft;
+    Ok(Draft { value, problems: merge_problems(earlier_problems, problems) })
 }
 
 /// Gives the names in the patch's `<section>.headers` the spelling that they have in `target`,

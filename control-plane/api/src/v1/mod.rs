@@ -6,6 +6,7 @@ mod apply;
 mod audit_log;
 mod auth;
 mod backtests;
+mod backups;
 mod board;
 mod capacity;
 mod channels;
@@ -50,6 +51,7 @@ pub(super) use comparison::DifferenceCache;
 pub use enrollment_tokens::issue_local_agent_token;
 pub(crate) use imports::ConverterPool;
 pub use imports::convert_upload;
+pub use monitors::bulk_edit::resume_bulk_edits;
 
 use super::Api;
 use super::resource::Kind;
@@ -95,6 +97,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(organisation::router())
         .merge(smtp::router())
         .merge(readiness::router())
+        .merge(backups::router())
         .merge(board::router())
         .merge(deliveries::router())
         .merge(history::router())

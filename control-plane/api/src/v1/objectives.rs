@@ -4,8 +4,7 @@
 use super::definitions;
 use crate::resource::table::TableResource;
 use crate::resource::{
-    Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Schemas, SourceFilter, Stored,
-    Writable,
+    Context, Endpoints, Identity, Input, Kind, Resource, Schemas, SourceFilter, Stored, Writable,
 };
 use crate::v1::channels::lock_referenced_channels;
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
@@ -29,7 +28,6 @@ pub(super) const KIND: Kind = Kind {
     file_kind: "Objective",
     names: Some(&names::OBJECTIVES),
     read_only_fields: &["source", "state"],
-    patch_style: PatchStyle::Replace,
     after_commit: |api| api.shared.wake_signals.objectives.notify_one(),
     audit_kind: "objective",
     ..Kind::new("/objectives", "SLO", "reports")

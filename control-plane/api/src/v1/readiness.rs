@@ -9,8 +9,9 @@ use hyperverge_api_types::{Readiness, ReadinessItem};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::{
     AlertRouting, Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity,
-    assess_agent_versions, assess_backup, assess_ephemeral_tokens, assess_fallback, assess_https,
-    assess_muted_monitors, assess_self_signed, muted_monitors_range,
+    assess_agent_versions, assess_backup, assess_backup_copy, assess_backup_passphrase,
+    assess_ephemeral_tokens, assess_fallback, assess_https, assess_muted_monitors,
+    assess_self_signed, muted_monitors_range,
 };
 use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::objectives::StoredObjective;
@@ -111,24 +112,29 @@ async fn host_items(api: &Api) -> Result<Vec<ReadinessItem>, Problem> {
     let manual = backups::latest_file(&mut tx, backups::MANUAL_FILE).await?;
     let is_on_other_replica =
         leases::is_held_by_other(&mut tx, backups::FILE_LEASE, api.shared.instance_id).await?;
+    let is_unsaved = backups::is_passphrase_unsaved(&mut tx, &api.shared.keys, &settings).await?;
+    let copy_confirmed_at = backups::copy_confirmed_at(&mut tx).await?;
     // Release the connection before waiting for the backup's disk.
     drop(tx);
 
-    let mut backed_up_at = None;
-    if is_on_other_replica {
-        backed_up_at = scheduled.as_ref().map(|backup| backup.at);
-    }
-    for backup in scheduled.iter().chain(&manual) {
-        if Some(backup.at) > backed_up_at && backup.details.is_present().await {
-            backed_up_at = Some(backup.at);
+    let mut existing = Vec::new();
+    for (backup, is_seen) in [(scheduled, is_on_other_replica), (manual, false)] {
+        if let Some(backup) = backup
+            && (is_seen || backup.details.is_present().await)
+        {
+            existing.push(backup);
         }
     }
+    let backed_up_at = existing.iter().map(|backup| backup.at).max();
+    let max_age = settings.backup.max_age();
+    let is_off_disk =
+        existing.iter().any(|backup| backup.details.is_off_disk && now - backup.at <= max_age);
 
     let backup = assess_backup(BackupState {
         age: backed_up_at.map(|at| now - at),
         has_succeeded: status.completed_at.is_some(),
-        max_age: settings.backup.max_age(),
-        is_scheduled: settings.backup.is_scheduled(),
+        max_age,
+        is_scheduled: settings.has_scheduled_backups(),
         is_failing: status.is_failing(),
         is_outdated: status.key_rotated_at > backed_up_at,
         is_keys_only: api.shared.store.dialect() == Dialect::Postgres,
@@ -138,10 +144,20 @@ async fn host_items(api: &Api) -> Result<Vec<ReadinessItem>, Problem> {
     } else {
         assess_https(&settings.server.public_url, api.shared.certificates.borrow().first(), now)
     };
-    Ok(vec![
+    let manual = |section| format!("/ui/manual/operations/backup#{section}");
+    let mut items = vec![
         item("https", "HTTPS", "/ui/manual/operations/https", https),
-        item("backup", "Recent backup", "/ui/manual/operations/backup#schedule-backups", backup),
-    ])
+        item("backup", "Recent backup", &manual("schedule-backups"), backup),
+    ];
+    if settings.has_scheduled_backups() && settings.backup.passphrase.is_empty() {
+        let link = manual("store-the-passphrase");
+        let assessment = assess_backup_passphrase(is_unsaved);
+        items.push(item("backup_passphrase", "Backup passphrase", &link, assessment));
+    }
+    let link = manual("store-backups-on-another-disk");
+    let assessment = assess_backup_copy(is_off_disk, copy_confirmed_at);
+    items.push(item("backup_copy", "Backup on another disk", &link, assessment));
+    Ok(items)
 }
 
 /// Returns the item about outdated agents, or `None` if there are no agents.

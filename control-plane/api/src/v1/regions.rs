@@ -4,8 +4,8 @@ use super::monitors::{NameListField, rename_in_monitors};
 use super::status_pages::propagate_region_rename;
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Input, Kind, Listed, Loadable, NoFilter, PatchStyle,
-    Resource, Schemas, Stored, Writable,
+    Access, Context, Endpoints, Identity, Input, Kind, Listed, Loadable, NoFilter, Resource,
+    Schemas, Stored, Writable,
 };
 use crate::{Api, Problem, limits, teams};
 use hyperverge_api_types::{self as types, inputs};
@@ -29,7 +29,6 @@ pub(super) const KIND: Kind = Kind {
     create_role: Role::Admin,
     update_role: Role::Admin,
     read_only_fields: &["first_agent_at", "agents"],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["team"] },
     delete_action: "retired",
     audits_new_name: true,
     after_commit: |api| api.shared.wake_signals.planner.notify_one(),
@@ -151,6 +150,10 @@ impl Listed for types::Region {
 impl Writable for types::Region {
     type Request = NewRegion;
     type Prepared = ();
+
+    fn kept_by_put(&self, _: &serde_json::Value) -> &'static [&'static str] {
+        &["private"]
+    }
 
     async fn store(
         ctx: &mut Context<'_>,

@@ -6,7 +6,7 @@ use crate::idempotency::PostRequest;
 use crate::input::Id;
 use crate::resource::table::TableResource;
 use crate::resource::{
-    self, Access, Context, Endpoints, Identity, Input, Kind, Loaded, PatchStyle, Resource, Schemas,
+    self, Access, Context, Endpoints, Identity, Input, Kind, Loaded, Resource, Schemas,
     SourceFilter, Stored, Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
@@ -37,7 +37,6 @@ pub(super) const KIND: Kind = Kind {
     file_kind: "ReportSchedule",
     names: Some(&names::REPORT_SCHEDULES),
     read_only_fields: &["source", "state"],
-    patch_style: PatchStyle::Replace,
     after_commit: |api| api.shared.wake_signals.report_emails.notify_one(),
     ..Kind::new("/report-schedules", "report schedule", "reports")
 };
@@ -53,7 +52,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .get("get_report_schedule", "Returns a report schedule and its most recent emails.")
         .put(
             "replace_report_schedule",
-            "Replaces a report schedule. Omitted fields are reset to their defaults.",
+            "Replaces a report schedule. Omitted fields are reset to their defaults, but omitting \
+             both `monitors` and `labels` keeps the selection.",
         )
         .patch("change_report_schedule", "Updates a report schedule.")
         .delete(
@@ -136,6 +136,12 @@ impl Resource for ReportSchedule {
 impl Writable for ReportSchedule {
     type Request = ScheduleSpec;
     type Prepared = ();
+
+    fn kept_by_put(&self, body: &serde_json::Value) -> &'static [&'static str] {
+        // Without either selector, the recipients would get a report of every monitor.
+        let has_selector = !body["monitors"].is_null() || !body["labels"].is_null();
+        if has_selector { &[] } else { &["monitors", "labels"] }
+    }
 
     async fn store(
         ctx: &mut Context<'_>,

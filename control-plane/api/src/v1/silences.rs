@@ -1,9 +1,7 @@
 //! Endpoints for silences, which suppress notifications about a known problem.
 
 use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
-use crate::resource::{
-    Context, Endpoints, Input, Kind, ListFilter, PatchStyle, Schemas, Stored, Writable,
-};
+use crate::resource::{Context, Endpoints, Input, Kind, ListFilter, Schemas, Stored, Writable};
 use crate::{Api, Problem, teams};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::IncidentId;
@@ -19,7 +17,6 @@ use utoipa_axum::router::OpenApiRouter;
 pub(super) const KIND: Kind = Kind {
     schemas: Some(Schemas { response: "Silence", request: "NewSilence", patch: "SilenceChange" }),
     read_only_fields: &["created_by", "state", "unknown_monitors", "source"],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &[] },
     after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
     ..Kind::new("/silences", "silence", "notification")
 };

@@ -36,7 +36,12 @@ async fn list(
     let page = resource_counts
         .filter(|(name, _)| *name > after_name)
         .take(usize::try_from(fetch_limit).unwrap_or(0));
-    let page = page.map(|(name, resources)| Source { name, resources }).collect();
+    let mut paths_by_source = sources::paths_by_source(&mut tx, caller.organisation).await?;
+    let to_source = |(name, resources)| {
+        let paths = Vec::from_iter(paths_by_source.remove(&name).unwrap_or_default());
+        Source { name, resources, paths }
+    };
+    let page = page.map(to_source).collect();
     Paged::new(page, &query, |source| source.name.clone())
 }
 
@@ -74,8 +79,9 @@ async fn rename(
         changes,
     };
     audit::record(&mut tx, &caller, entry).await?;
+    let paths = sources::paths_by_source(&mut tx, caller.organisation).await?.remove(&new_name);
     tx.commit().await?;
-    Ok(Json(Source { name: new_name, resources }))
+    Ok(Json(Source { name: new_name, resources, paths: Vec::from_iter(paths.unwrap_or_default()) }))
 }
 
 /// Trims and validates a source name, reporting any error against `field`.

@@ -6,8 +6,8 @@ use crate::input::{Id, JsonBody};
 use crate::precondition::IfMatch;
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, PatchStyle, Resource,
-    Schemas, Stored, Writable,
+    self, Access, Context, Endpoints, Identity, Input, Kind, ListFilter, Resource, Schemas, Stored,
+    Writable,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use axum::extract::State;
@@ -38,7 +38,6 @@ pub(super) const KIND: Kind = Kind {
         patch: "StatusPostChange",
     }),
     read_only_fields: &["from_window"],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &[] },
     after_commit: |api| {
         api.shared.status_pages.invalidate();
         api.shared.wake_signals.notify_subscriber_queues();
@@ -212,6 +211,10 @@ impl Resource for types::StatusPost {
 impl Writable for types::StatusPost {
     type Request = types::NewStatusPost;
     type Prepared = ();
+
+    fn kept_by_put(&self, _: &serde_json::Value) -> &'static [&'static str] {
+        &["updates"]
+    }
 
     async fn store(
         ctx: &mut Context<'_>,

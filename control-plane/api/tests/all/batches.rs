@@ -18,7 +18,8 @@ async fn bulk_monitor_apply_enforces_unique_names_and_dependencies() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
     let apply = async |source: &str, resources: &[Value]| {
-        let body = json!({ "source": source, "resources": resources, "prune": true });
+        let body =
+            json!({ "source": source, "resources": resources, "prune": true, "strict": false });
         app.post("/api/v1/apply", &owner, body).await.assert_status(200).json()
     };
     let duplicate_result = apply("git", &[monitor("a", &[]), monitor("a", &[])]).await;
@@ -57,8 +58,7 @@ async fn bulk_monitor_apply_enforces_unique_names_and_dependencies() {
 async fn apply_distinguishes_invalid_dependency_from_missing_one() {
     let app = TestApp::new().await;
     let (_, owner) = app.create_organisation().await;
-    let body =
-        json!({ "source": "git", "resources": [monitor("a", &["gone"]), monitor("b", &["a"])] });
+    let body = json!({ "source": "git", "strict": false, "resources": [monitor("a", &["gone"]), monitor("b", &["a"])] });
     let response = app.post("/api/v1/apply", &owner, body).await.assert_status(200).json();
     let error_message = |index: usize| &response["items"][index]["errors"][0]["rule"];
     assert_eq!(error_message(0), "refers to a monitor that does not exist");

@@ -2,8 +2,10 @@
 
 use http::Method;
 use hyperverge_control_api::Timestamp as ApiTimestamp;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::ids::AuditEntryId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::suppressions;
+use hyperverge_control_store::{params, suppressions};
 use hyperverge_test_fixtures::app::TestApp;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
@@ -44,6 +46,50 @@ async fn bulk_update_reports_rejected_monitors_and_updates_rest() {
         let disable_result = bulk_update(body_with_ids(json!({ "enabled": false }))).await.assert_status(200).json();
         assert_eq!(disable_result, json!({ "changed": 3, "refused": [] }));
         bulk_update(json!({ "select": {}, "change": {} })).await.assert_status(422).assert_field_error("select");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn bulk_update_covers_over_a_thousand_monitors_and_their_exceptions() {
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    let monitor = |n| json!({ "kind": "Monitor", "name": format!("m{n}"), "target": "https://example.com/", "labels": { "team": "web" } });
+    let request = json!({ "source": "git", "resources": Vec::from_iter((0..1_001).map(monitor)) });
+    app.post("/api/v1/apply", &token, request).await.assert_status(200);
+    let get =
+        async |name| app.get(&format!("/monitors/{name}"), &token).await.assert_status(200).json();
+
+    let body = json!({ "select": { "labels": { "team": "web" } }, "change": { "interval": "5m" },
+        "exceptions": [{ "ids": [get("m7").await["id"]], "change": { "interval": "7m" } }] });
+    let response = app.request(Method::PATCH, "/api/v1/monitors", &token, body).await;
+    assert_eq!(response.assert_status(200).json(), json!({ "changed": 1_001, "refused": [] }));
+    assert_eq!([&get("m7").await["interval"], &get("m1000").await["interval"]], ["7m", "5m"]);
+}
+
+#[tokio::test]
+async fn old_revision_follows_a_rename_after_a_thousand_others() {
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
+        let channel = json!({ "name": "old", "kind": "email", "config": { "to": ["ops@acme.test"] } });
+        app.post("/api/v1/channels", &token, channel).await.assert_status(201);
+        let monitor = json!({ "name": "shop", "target": "https://example.com/", "notify": ["old"] });
+        app.post("/api/v1/monitors", &token, monitor).await.assert_status(201);
+
+        const SQL: &str = r#"INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action, kind,
+            subject_id, subject, changes)
+            VALUES ($1, $2, $3, $2, '', '', 'changed', 'monitor', '', 'a', '{"name":["a","b"]}')"#;
+        let mut tx = app.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        for _ in 0..1_001 {
+            tx.execute(SQL, params![organisation, clock::new_id::<AuditEntryId>(), now]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        app.request(Method::PATCH, "/api/v1/channels/old", &token, json!({ "name": "new" })).await.assert_status(200);
+
+        let revisions = app.get("/api/v1/monitors/shop/revisions", &token).await.assert_status(200).json();
+        assert_eq!(revisions["items"][1]["spec"]["notify"], json!(["new"]));
     })
     .await;
 }

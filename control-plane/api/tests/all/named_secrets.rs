@@ -203,7 +203,7 @@ async fn apply_creates_secret_before_dependent_monitor() {
         ];
         resources[0]["kind"] = json!("Monitor");
         let apply = async |token: &str| {
-            let body = json!({ "source": "git", "resources": resources });
+            let body = json!({ "source": "git", "strict": false, "resources": resources });
             fixture.app.post("/api/v1/apply", token, body).await.assert_status(200).json()
         };
         assert_eq!(apply(&fixture.editor_token).await["applied"], false);
@@ -213,7 +213,7 @@ async fn apply_creates_secret_before_dependent_monitor() {
         resources[1]["hosts"] = json!(["b.test"]);
         for (target, is_applied) in [("https://api.test/", false), ("https://b.test/", true)] {
             resources[0]["target"] = json!(target);
-            let body = json!({ "source": "git", "resources": resources });
+            let body = json!({ "source": "git", "strict": false, "resources": resources });
             let response = fixture
                 .app
                 .post("/api/v1/apply", &fixture.admin_token, body)

@@ -14,6 +14,8 @@ fn monitor(name: &str, path: &str) -> Value {
 
 async fn apply(fixture: &SecretsFixture, source: &str, resources: Value, mut body: Value) -> Value {
     (body["source"], body["resources"]) = (json!(source), resources);
+    // These tests examine rejections among the items.
+    body["strict"] = json!(false);
     fixture.app.post("/api/v1/apply", &fixture.editor_token, body).await.assert_status(200).json()
 }
 
@@ -40,7 +42,7 @@ async fn apply_rejects_resources_managed_by_another_config_source() {
         }
         assert_eq!(get(&fixture, "monitors/api").await["source"], "payments");
 
-        // Older clients don't send `take_over`, and take ownership implicitly.
+        // Without `strict`, `take_over` is the default.
         let takeover =
             apply(&fixture, "search", json!([monitor("api", "payments")]), json!({})).await;
         assert_eq!(
@@ -171,7 +173,7 @@ async fn viewer_dry_run_does_not_leak_secrets() {
         for token in ["right", "wrong"] {
             let body = json!({ "source": "git", "resources": resources(token), "dry_run": true });
             let result = fixture.app.post("/api/v1/apply", &viewer, body).await.assert_status(200).json();
-            assert_eq!(result, json!({ "applied": false, "unchanged": 2, "items": [] }));
+            assert_eq!(result, json!({ "applied": false, "unchanged": 2, "items": [], "ignores_secrets": true }));
         }
         assert_eq!(apply(&fixture, "git", resources("wrong"), json!({})).await["unchanged"], 0);
     })

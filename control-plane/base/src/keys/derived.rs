@@ -6,6 +6,7 @@ use p256::ecdsa::SigningKey;
 use sha2::{Digest, Sha256};
 
 const SETUP_CODE_BYTES: usize = 16;
+const PASSPHRASE_BYTES: usize = 16;
 
 /// Derives an ECDSA P-256 key for the purpose that `label` identifies.
 pub fn derive_p256_key(label: &[u8], seed: &Seed) -> SigningKey {
@@ -16,6 +17,13 @@ pub fn derive_p256_key(label: &[u8], seed: &Seed) -> SigningKey {
 }
 
 impl Keys {
+    /// Returns the passphrase for backups, unless the operator sets one. It changes with the wrapping
+    /// key, because whoever has a retired key must not be able to open later backups.
+    pub fn backup_passphrase(&self) -> String {
+        let bytes = self.keyed_hash(b"generated backup passphrase", b"");
+        Vec::from_iter(bytes[..PASSPHRASE_BYTES].chunks(2).map(hex::encode)).join("-")
+    }
+
     /// Returns the code that authorises the first registration.
     pub fn setup_code(&self) -> String {
         hex::encode(&self.keyed_hash(b"setup code", b"")[..SETUP_CODE_BYTES])

@@ -2,6 +2,7 @@
 
 use super::check::Validator;
 use super::{Secret, Settings};
+use crate::keys::Keys;
 use crate::limits::{MAX_BACKUPS_KEPT, PASSPHRASE_MAX_BYTES, PASSPHRASE_MIN_CHARS};
 use hyperverge_control_core::hosting::BackupSchedule;
 use hyperverge_control_core::time::TimeDelta;
@@ -13,7 +14,11 @@ use std::path::PathBuf;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BackupSettings {
-    /// Encrypts the keys in each backup. If empty, scheduled backups are disabled.
+    /// Whether to take scheduled backups.
+    pub enabled: bool,
+    /// Whether a SQLite database must be backed up before it is migrated.
+    pub before_upgrade: bool,
+    /// Encrypts the keys in each backup. If empty, a generated passphrase is used.
     pub passphrase: Secret,
     /// The backup directory. Defaults to `backups` in the data directory.
     pub dir: String,
@@ -27,6 +32,8 @@ pub struct BackupSettings {
 impl Default for BackupSettings {
     fn default() -> Self {
         Self {
+            enabled: true,
+            before_upgrade: true,
             passphrase: Secret::default(),
             dir: String::new(),
             interval: Span::from_secs(24 * 60 * 60),
@@ -37,8 +44,12 @@ impl Default for BackupSettings {
 }
 
 impl BackupSettings {
-    pub fn is_scheduled(&self) -> bool {
-        !self.passphrase.is_empty()
+    /// Returns the passphrase of scheduled backups.
+    pub fn effective_passphrase(&self, keys: &Keys) -> String {
+        match self.passphrase.expose() {
+            "" => keys.backup_passphrase(),
+            passphrase => passphrase.to_owned(),
+        }
     }
 
     pub fn schedule(&self) -> BackupSchedule {
@@ -61,7 +72,7 @@ impl BackupSettings {
 
     pub(super) fn validate(&self, validator: &mut Validator<'_>) {
         let passphrase = self.passphrase.expose();
-        if self.is_scheduled() {
+        if !passphrase.is_empty() {
             validator.require(
                 passphrase.chars().count() >= PASSPHRASE_MIN_CHARS
                     && passphrase.len() <= PASSPHRASE_MAX_BYTES,
@@ -70,12 +81,6 @@ impl BackupSettings {
                     "must be at least {PASSPHRASE_MIN_CHARS} characters and at most \
                      {PASSPHRASE_MAX_BYTES} bytes"
                 ),
-            );
-        } else {
-            validator.require(
-                *self == Self::default(),
-                "backup.passphrase",
-                "is required for scheduled backups; set it, or remove the other [backup] settings",
             );
         }
         let max_interval = Span::from_secs(31 * 86_400);
@@ -87,6 +92,14 @@ impl BackupSettings {
 }
 
 impl Settings {
+    /// With PostgreSQL, a backup contains only the keys. If those are kept outside the data directory,
+    /// that directory may not even exist, so backups start only once one of their settings is set.
+    pub fn has_scheduled_backups(&self) -> bool {
+        let has_default_keys = self.keys.dir.is_empty() && self.keys.wrapping.is_empty();
+        let uses_data_dir = self.sqlite_file().is_some() || has_default_keys;
+        self.backup.enabled && (uses_data_dir || self.backup != BackupSettings::default())
+    }
+
     pub fn backup_dir(&self) -> PathBuf {
         match self.backup.dir.as_str() {
             "" => self.data_dir().join("backups"),

@@ -5,12 +5,13 @@ import { askNow, live } from "./board";
 import { answer, api } from "./client";
 import type { FieldProblem } from "./types";
 
-const MAX_MONITORS_PER_REQUEST = 1000;
+/** The default monitor limit. Many more IDs wouldn't fit into one request. */
+const MAX_MONITORS_PER_REQUEST = 10_000;
 const MAX_ERRORS_SHOWN = 3;
 
 interface BulkUpdateResult {
   changed: number;
-  refused: { name: string; errors: FieldProblem[] }[];
+  refused: { id: string; name: string; errors: FieldProblem[] }[];
 }
 
 /** The API finishes a request even if the page closes, but it never receives any later requests. */
@@ -24,15 +25,30 @@ async function confirmBeforeLeaving<T>(update: Promise<T>): Promise<T> {
   }
 }
 
+type Change = Record<string, unknown>;
+
+interface BulkUpdateOptions {
+  /** The monitors that get a different change. */
+  exception?: { ids: Set<string>; change: Change };
+  dry_run?: boolean;
+}
+
 async function patchInBatches(
   ids: string[],
-  change: Record<string, unknown>,
+  change: Change,
+  { exception, dry_run }: BulkUpdateOptions = {},
 ): Promise<BulkUpdateResult> {
   const outcome: BulkUpdateResult = { changed: 0, refused: [] };
   for (let offset = 0; offset < ids.length; offset += MAX_MONITORS_PER_REQUEST) {
-    const select = { ids: ids.slice(offset, offset + MAX_MONITORS_PER_REQUEST) };
+    const batch = ids.slice(offset, offset + MAX_MONITORS_PER_REQUEST);
+    const { same = [], different = [] } = Object.groupBy(batch, (id) =>
+      exception?.ids.has(id) ? "different" : "same",
+    );
+    // The selection can't be empty, and an exception takes precedence over it.
+    const select = { ids: same.length > 0 ? same : batch.slice(0, 1) };
+    const exceptions = exception && [{ ids: different, change: exception.change }];
     const result = await confirmBeforeLeaving(
-      answer(api.PATCH("/monitors", { body: { select, change } })),
+      answer(api.PATCH("/monitors", { body: { select, change, exceptions, dry_run } })),
     );
     outcome.changed += result.changed;
     outcome.refused.push(...result.refused);
@@ -70,24 +86,16 @@ export const updateMonitors = async (
  * too. Heartbeat monitors are skipped.
  */
 export async function updateInterval(ids: string[], interval: string): Promise<string> {
-  const monitors = live.value?.items;
-  const eligibleIds = excludeHeartbeats(ids, monitors);
-  const idByName = new Map(eligibleIds.map((id) => [monitors?.get(id)?.name, id]));
-  const firstAttempt = await patchInBatches(eligibleIds, { interval });
-  const { slow: timeoutRejections = [], others: otherRejections = [] } = Object.groupBy(
-    firstAttempt.refused,
-    (rejection) =>
-      timeoutExceedsInterval(rejection) && idByName.has(rejection.name) ? "slow" : "others",
-  );
-  const secondAttempt = await patchInBatches(
-    timeoutRejections.flatMap(({ name }) => idByName.get(name) ?? []),
-    { interval, timeout: interval },
-  );
+  const eligibleIds = excludeHeartbeats(ids, live.value?.items);
+  const preview = await patchInBatches(eligibleIds, { interval }, { dry_run: true });
+  const slowIds = new Set(preview.refused.filter(timeoutExceedsInterval).map(({ id }) => id));
+  const exception = { ids: slowIds, change: { interval, timeout: interval } };
+  const result = await patchInBatches(eligibleIds, { interval }, { exception });
+
   const notes: string[] = [];
-  if (secondAttempt.changed > 0) {
-    notes.push(
-      `Reduced the timeout of ${plural(secondAttempt.changed, "monitor")} to match the interval.`,
-    );
+  const reducedCount = slowIds.size - result.refused.filter(({ id }) => slowIds.has(id)).length;
+  if (reducedCount > 0) {
+    notes.push(`Reduced the timeout of ${plural(reducedCount, "monitor")} to match the interval.`);
   }
   if (eligibleIds.length < ids.length) {
     notes.push(
@@ -95,11 +103,5 @@ export async function updateInterval(ids: string[], interval: string): Promise<s
     );
   }
 
-  return summariseOrThrow(
-    {
-      changed: firstAttempt.changed + secondAttempt.changed,
-      refused: [...otherRejections, ...secondAttempt.refused],
-    },
-    notes,
-  );
+  return summariseOrThrow(result, notes);
 }

@@ -10,6 +10,7 @@ import { BASE_PATH } from "../base";
 const TIMEOUT_MS = 15_000;
 /** A check or a large report may take a minute. */
 const LONG_TIMEOUT_MS = 75_000;
+const BULK_UPDATE_TIMEOUT_MS = 900_000;
 const SLOW_PATHS = /\/(checks?|trace|test|apply|imports|backtests|reports\?.*)$/;
 const BASE = `${BASE_PATH}/api/v1`;
 
@@ -40,7 +41,9 @@ export type ApiPaths = { [P in keyof paths as P extends `/api/v1${infer Rest}` ?
 async function send({ url, method, headers }: Request, body: string | undefined): Promise<Response> {
   if (method === "PATCH") headers.set("Content-Type", "application/merge-patch+json");
   if (access) headers.set("Authorization", `Bearer ${access}`);
-  const response = await fetch(url, { method, headers, body, signal: AbortSignal.timeout(SLOW_PATHS.test(url) ? LONG_TIMEOUT_MS : TIMEOUT_MS) });
+  const isBulkUpdate = method === "PATCH" && url.endsWith("/v1/monitors");
+  const timeout = isBulkUpdate ? BULK_UPDATE_TIMEOUT_MS : SLOW_PATHS.test(url) ? LONG_TIMEOUT_MS : TIMEOUT_MS;
+  const response = await fetch(url, { method, headers, body, signal: AbortSignal.timeout(timeout) });
   const date = Date.parse(response.headers.get("Date") ?? "");
   if (!Number.isNaN(date) && Math.abs(date - now()) > 2000) ahead = date - Date.now();
   return response;

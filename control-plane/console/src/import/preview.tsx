@@ -46,6 +46,8 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
           source,
           resources: resources.map((resource) => assignTeam(resource, defaultTeam())),
           dry_run,
+          // The preview lists rejected resources beside the valid ones.
+          strict: false,
           take_over: false,
         },
       }),

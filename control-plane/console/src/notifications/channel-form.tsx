@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
+import { markRemoved } from "../api/merge-patch";
 import { defaultTeam, hasRole } from "../api/me";
 import {
   type Channel,
@@ -178,7 +179,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
 
     await api.PATCH("/channels/{id}", {
       ...byId(originalChannel.id, originalChannel.revision),
-      body,
+      body: { ...body, config: markRemoved(originalChannel.config, body.config), fallback: markRemoved(originalChannel.fallback, body.fallback) },
     });
     close();
   };

@@ -195,7 +195,7 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
 
   const handleSubmit = async (): Promise<void> => {
     const saved: Route & { warnings?: string[] } = route
-      ? await answer(api.PUT("/routes/{id}", { ...byId(route.id), body: draft }))
+      ? await answer(api.PUT("/routes/{id}", { ...byId(route.id), body: { ...draft, hours } }))
       : await answer(api.POST("/routes", { body: draft }));
     if (saved.warnings?.length) did(saved.warnings.join(" "));
     close();

@@ -3,14 +3,16 @@ import type { JSX } from "preact";
 import { useLoad } from "../api/load";
 import type { ReadinessItem } from "../api/types";
 import { BASE_PATH } from "../base";
+import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { Card, Nothing } from "../parts/page";
+import { BackupPassphrase, confirmPrecaution } from "./backup-passphrase";
 import "./readiness.css";
 
 const REFRESH_SECONDS = 10;
 
 export function ReadinessChecklist(): JSX.Element {
-  const { data, error } = useLoad("/readiness", {}, REFRESH_SECONDS);
+  const { data, error, reload } = useLoad("/readiness", {}, REFRESH_SECONDS);
   if (!data || error) {
     return (
       <Nothing error={error} loaded={false}>
@@ -32,14 +34,19 @@ export function ReadinessChecklist(): JSX.Element {
     >
       <ul class="lines readiness">
         {data.items.map((item) => (
-          <ChecklistItem key={item.id} item={item} />
+          <ChecklistItem key={item.id} item={item} reload={reload} />
         ))}
       </ul>
     </Card>
   );
 }
 
-const ChecklistItem = ({ item }: { item: ReadinessItem }): JSX.Element => (
+interface ChecklistItemProps {
+  item: ReadinessItem;
+  reload: () => void;
+}
+
+const ChecklistItem = ({ item, reload }: ChecklistItemProps): JSX.Element => (
   <li>
     <div>
       <b>{item.title}</b>{" "}
@@ -53,6 +60,12 @@ const ChecklistItem = ({ item }: { item: ReadinessItem }): JSX.Element => (
             .split("`")
             .map((text, index) => (index % 2 ? <code key={text}>{text}</code> : text))}
         </p>
+      )}
+      {item.id === "backup_passphrase" && <BackupPassphrase onStored={reload} />}
+      {item.id === "backup_copy" && item.fix && (
+        <Action class="small" act={() => confirmPrecaution("copy").then(reload)} needs="owner">
+          I copy the backups to another host
+        </Action>
       )}
     </div>
     {item.fix && (

@@ -55,15 +55,12 @@ export default {
   SecretChange: { in: ["secrets/draft.ts"] },
   RefreshRequest: { reason: "A browser has its refresh token in a cookie." },
   Replay: { reason: "The console resends one dead letter, or all." },
-  ManyMonitorsChange: {
-    without: { dry_run: "The list shows the chosen monitors, and the button counts them." },
-  },
   Wanted: {
     without: {
       prune: "An import never deletes.",
       paths: "Only pruning uses them.",
+      removed_paths: "Only pruning uses them.",
       repository: "An upload has none.",
-      strict: "The import preview lists rejected resources beside the valid ones.",
       adopt: "The user selects which existing resources an import overwrites.",
       return_resources: "An import only shows the changes.",
     },

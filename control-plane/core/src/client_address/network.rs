@@ -1,10 +1,11 @@
 //! Identifies a client by the block of IP addresses that it controls.
 
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
 
 /// A single IPv4 address, or the /64 prefix of an IPv6 address.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Network(IpAddr);
 
 impl From<IpAddr> for Network {

@@ -20,6 +20,28 @@ pub struct Credentials {
     pub agents: BTreeMap<String, AgentAccess>,
     pub ping_keys: BTreeMap<MonitorId, HashedSecret>,
     pub page_passwords: BTreeMap<StatusPageId, HashedSecret>,
+    pub page_audiences: BTreeMap<StatusPageId, PageAudience>,
+}
+
+/// Who can visit a status page, apart from its password.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PageAudience {
+    pub is_published: bool,
+    /// Empty if the page is open to every network.
+    pub networks: Vec<String>,
+}
+
+impl PageAudience {
+    fn restricted_to(&self, later: &Self) -> Self {
+        let mut networks = self.networks.clone();
+        if !later.networks.is_empty() {
+            networks.retain(|network| later.networks.contains(network));
+        }
+        if networks.is_empty() {
+            networks.clone_from(&later.networks);
+        }
+        Self { is_published: self.is_published && later.is_published, networks }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +95,7 @@ pub enum Revocation {
     ReplaceAgentKey(String),
     ReplacePingKey(MonitorId),
     ReplacePagePassword(StatusPageId),
+    RestrictPage(StatusPageId, PageAudience),
 }
 
 /// The previous database's view of an organisation.
@@ -109,6 +132,13 @@ impl Previous {
         changes.extend(ping_keys.map(Revocation::ReplacePingKey));
         let page_passwords = replaced(&restored.page_passwords, &previous.page_passwords);
         changes.extend(page_passwords.map(Revocation::ReplacePagePassword));
+        for (&id, audience) in &restored.page_audiences {
+            let Some(later) = previous.page_audiences.get(&id) else { continue };
+            let restricted = audience.restricted_to(later);
+            if restricted != *audience {
+                changes.push(Revocation::RestrictPage(id, restricted));
+            }
+        }
         changes
     }
 
@@ -282,5 +312,31 @@ mod tests {
         let previous = Previous { credentials, is_later: false };
         assert_eq!(previous.revocations(&restored), [Revocation::RemoveUser(UserId::from_u128(3))]);
         assert_eq!(previous.unverified(&restored).len(), 3);
+    }
+
+    #[test]
+    fn status_page_keeps_its_later_restrictions() {
+        let id = StatusPageId::nil();
+        let audience = |is_published, networks: &[&str]| PageAudience {
+            is_published,
+            networks: networks.iter().map(|network| (*network).to_owned()).collect(),
+        };
+        let with_page = |audience| Credentials {
+            page_audiences: [(id, audience)].into(),
+            ..Credentials::default()
+        };
+        for (restored, later, expected) in [
+            (audience(true, &[]), audience(false, &["a"]), Some(audience(false, &["a"]))),
+            (
+                audience(true, &["a", "b"]),
+                audience(true, &["b", "c"]),
+                Some(audience(true, &["b"])),
+            ),
+            (audience(false, &["a"]), audience(true, &[]), None),
+        ] {
+            let previous = Previous { credentials: with_page(later), is_later: true };
+            let expected = expected.map(|audience| Revocation::RestrictPage(id, audience));
+            assert_eq!(previous.revocations(&with_page(restored)), Vec::from_iter(expected));
+        }
     }
 }

@@ -3,9 +3,10 @@
 use super::Role;
 use crate::client_address::Network;
 use crate::ids::{ActorId, OrganisationId, SessionId};
+use serde::{Deserialize, Serialize};
 
 /// An authenticated caller, as currently recorded in the database.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Caller {
     pub organisation: OrganisationId,
     pub actor: ActorId,

@@ -118,7 +118,7 @@ pub fn assess_backup(backup: BackupState) -> Assessment {
     let fix = if backup.is_scheduled {
         "Check the backup directory and the control plane's log, then reload the control plane to take a new backup."
     } else {
-        "Set `[backup] passphrase` to schedule backups."
+        "To schedule backups, set `[backup] dir`, and remove `enabled = false` if it is there."
     };
     if backup.is_failing {
         return Assessment::not_ready("The last backup failed.", fix);
@@ -143,6 +143,34 @@ pub fn assess_backup(backup: BackupState) -> Assessment {
         summary.push_str(" It contains only the keys, so back up PostgreSQL with its own tools.");
     }
     Assessment { summary, fix: (age > backup.max_age).then(|| fix.to_owned()) }
+}
+
+pub fn assess_backup_passphrase(is_unsaved: bool) -> Assessment {
+    if is_unsaved {
+        return Assessment::not_ready(
+            "Backups are encrypted with a generated passphrase, which nobody has stored yet.",
+            "As an owner, run `hyperverge backups passphrase`, store the passphrase outside this \
+             host, and run `hyperverge backups confirm passphrase`.",
+        );
+    }
+    Assessment { summary: "An owner has stored the generated passphrase.".into(), fix: None }
+}
+
+/// `confirmed_at` is when an owner confirmed copies that the control plane can't see.
+pub fn assess_backup_copy(is_off_disk: bool, confirmed_at: Option<Timestamp>) -> Assessment {
+    if is_off_disk {
+        return Assessment { summary: "A recent backup is on another disk.".into(), fix: None };
+    }
+    let Some(confirmed_at) = confirmed_at else {
+        return Assessment::not_ready(
+            "No recent backup is on another disk, so one disk failure could destroy everything.",
+            "Set `[backup] dir` to a directory on another disk. If you regularly copy the backups \
+             to another host instead, run `hyperverge backups confirm copy` as an owner.",
+        );
+    };
+    let time = format_utc(confirmed_at);
+    let summary = format!("An owner confirmed on {time} that backups are copied elsewhere.");
+    Assessment { summary, fix: None }
 }
 
 /// The ways in which users can learn that the control plane is down.

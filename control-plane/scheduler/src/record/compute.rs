@@ -8,7 +8,7 @@ use hyperverge_control_core::record::{PendingSegment, RecalculationStep, Window}
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, ClaimedRecalculation};
-use hyperverge_control_store::{StoreError, Tx, states, uptime};
+use hyperverge_control_store::{StoreError, Tx, retention, states, uptime};
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
 
@@ -21,7 +21,8 @@ pub(super) async fn compute_steps(
 ) -> Result<Vec<(ClaimedRecalculation, RecalculationStep)>, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let retained_from = now - i64::from(shared.settings().retention.results_days) * DAY;
+    let results_days = shared.settings().retention.results_days;
+    let retained_from = retention::now(&mut tx).await? - i64::from(results_days) * DAY;
     let (mut steps, segments) =
         select_segments(&mut tx, organisation_id, claims, retained_from, now).await?;
 

@@ -52,7 +52,7 @@ async fn retention_keeps_history_that_is_still_needed() {
             tx.commit().await.unwrap();
         }
 
-        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id(), TimeDelta::ZERO).await.unwrap();
         let revisions = "SELECT CAST(revision AS TEXT) AS found FROM monitor_revisions ORDER BY 1";
         assert_eq!(query_strings(&store, revisions).await, ["7", "7", "8"]);
         let verdicts = "SELECT verdict AS found FROM verdicts ORDER BY 1";
@@ -83,7 +83,7 @@ api.flush_notifications().await;
         }
         tx.commit().await.unwrap();
 
-        retention::run_once(&api.env.base.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&api.env.base.shared, clock::new_id(), TimeDelta::ZERO).await.unwrap();
         let deliveries_sql = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM deliveries) ORDER BY 1";
         assert_eq!(query_strings(&store, deliveries_sql).await, ["dead", "open"]);

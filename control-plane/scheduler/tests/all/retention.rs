@@ -3,15 +3,16 @@
 use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
-use hyperverge_control_core::ids::Audience;
+use hyperverge_control_core::ids::{Audience, OrganisationId};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::retention;
 use hyperverge_control_store::confirmations::{self, NewConfirmation, SkippedConfirmation};
+use hyperverge_control_store::retention::write_clock;
 use hyperverge_control_store::suppressions::{
     self, MAINTENANCE_WINDOWS, SILENCES, StoredSuppression,
 };
-use hyperverge_control_store::{Table, agents, params, presence};
+use hyperverge_control_store::{Table, agents, leases, params, presence};
 use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 
@@ -40,13 +41,54 @@ async fn only_expired_batch_records_are_deleted() {
         }
         tx.commit().await.unwrap();
 
-        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id(), TimeDelta::ZERO).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         let remaining_rows =
             tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
         let numbers: Vec<i64> =
             remaining_rows.iter().map(|row| row.get("number").unwrap()).collect();
         assert_eq!(numbers, [2]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn old_data_survives_a_clock_jump_but_is_deleted_after_a_real_shutdown() {
+    on_both_databases(async |store| {
+        let fixture = Fixture::new(store).await;
+        let store = &fixture.shared.store;
+        let mut tx = store.begin().await.unwrap();
+        // The control plane last ran, and stored a batch, three days ago. Batches are kept for two.
+        let stopped_at = tx.now().await.unwrap() - 3 * DAY;
+        write_clock(&mut tx, stopped_at).await.unwrap();
+        const SQL: &str = "INSERT INTO agent_batches (organisation_id, agent_id, lane, number,
+                payload_hash, stored, duplicates, refused, received_at)
+            VALUES ($1, $2, 1, 1, $3, 0, 0, 0, $4)";
+        let values = params![fixture.organisation, &fixture.agent, vec![0u8; 32], stopped_at];
+        tx.execute(SQL, values).await.unwrap();
+        tx.commit().await.unwrap();
+
+        let process = clock::new_id();
+        for (hours, expected_rows) in [(0, 1), (6, 1), (12, 0)] {
+            let elapsed = TimeDelta::from_hours(hours);
+            retention::run_once(&fixture.shared, process, elapsed).await.unwrap();
+            let mut tx = store.read().await.unwrap();
+            let rows = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
+            assert_eq!(rows.len(), expected_rows, "after another {hours} hours");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn lease_taken_with_a_wrong_clock_is_taken_over() {
+    on_both_databases(async |store| {
+        let mut tx = store.begin().await.unwrap();
+        for duration in [730 * DAY, TimeDelta::from_mins(1)] {
+            let lease =
+                leases::acquire(&mut tx, OrganisationId::nil(), "task", clock::new_id(), duration);
+            assert!(lease.await.unwrap().is_some());
+        }
     })
     .await;
 }
@@ -85,7 +127,7 @@ async fn suppressions_are_retained_as_long_as_related_data() {
         }
         tx.commit().await.unwrap();
 
-        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id(), TimeDelta::ZERO).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (table, kind, retention_days) in SUPPRESSION_TABLES {
             let empty_filter = params![None::<bool>, now];
@@ -139,7 +181,7 @@ async fn confirmation_requests_are_deleted_after_result_retention_period() {
         }
         tx.commit().await.unwrap();
 
-        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id(), TimeDelta::ZERO).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for sql in ["SELECT 1 AS n FROM bursts", "SELECT 1 AS n FROM burst_orders"] {
             assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), 1, "{sql}");
@@ -191,7 +233,7 @@ async fn retention_deletes_old_agent_trust_and_confirmation_records() {
         presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
         tx.commit().await.unwrap();
 
-        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id(), TimeDelta::ZERO).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (sql, expected_rows) in [
             ("SELECT 1 AS n FROM discredits", 2),

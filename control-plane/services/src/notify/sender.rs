@@ -74,6 +74,8 @@ pub enum NotifyError {
     Egress,
     #[error("cannot initialise TLS for outgoing connections")]
     Tls(#[source] ConnectError),
+    #[error("this installation was restored with --drill, so it sends nothing")]
+    Drill,
     #[error("cannot read the SMTP settings from the database")]
     Store(#[from] StoreError),
 }
@@ -88,6 +90,9 @@ pub struct Senders {
 impl Senders {
     /// Creates senders that use `settings` and trust the CAs in `roots`.
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Result<Self, NotifyError> {
+        if settings.is_drill {
+            return Err(NotifyError::Drill);
+        }
         let connector = build_connector(&settings.egress.allow, settings, roots)?;
         Ok(Self { mailer: Mailer::new(settings, &connector)?, connector })
     }

@@ -21,7 +21,9 @@ pub fn read_settings(source: &ConfigLoader) -> Result<LoadedSettings, LoadError>
 
 /// Loads the settings for a CLI command, returning an error if they are invalid.
 pub fn load_settings(args: &SettingsArgs) -> anyhow::Result<Settings> {
-    Ok(read_settings(&args.source()?)?.into_result()?.0)
+    let settings = read_settings(&args.source()?)?.into_result()?.0;
+    settings.watch_ownership();
+    Ok(settings)
 }
 
 fn fetch_blocking(settings: &Settings, source: &SecretSource) -> Result<String, SecretReadError> {

@@ -199,18 +199,19 @@ pub async fn list_edits(
     tx.fetch_as(sql, values, entry_from_row).await
 }
 
-/// Returns the entries that renamed a monitor, channel or region after `since`, oldest first.
+/// Returns the entries that renamed a monitor, channel or region, oldest first, starting after the
+/// entry with the given time and ID.
 pub async fn list_renames(
     tx: &mut Tx,
     organisation: OrganisationId,
-    since: Timestamp,
+    (after_time, after_id): (Timestamp, AuditEntryId),
     limit: i64,
 ) -> Result<Vec<Entry>, StoreError> {
     // The second line selects the index `audit_log_renames`.
-    const SQL: &str = r#"SELECT * FROM audit_log WHERE organisation_id = $1 AND +at > $2
+    const SQL: &str = r#"SELECT * FROM audit_log WHERE organisation_id = $1 AND (+at, id) > ($2, $3)
         AND action = 'changed' AND changes LIKE '%"name":["%'
-        AND kind IN ('monitor', 'channel', 'region') ORDER BY +at, id LIMIT $3"#;
-    tx.fetch_as(SQL, params![organisation, since, limit], entry_from_row).await
+        AND kind IN ('monitor', 'channel', 'region') ORDER BY +at, id LIMIT $4"#;
+    tx.fetch_as(SQL, params![organisation, after_time, after_id, limit], entry_from_row).await
 }
 
 /// Returns the ID of the resource of this `kind` that was last renamed from `name`.

@@ -8,7 +8,7 @@ use crate::users::{self, User};
 use crate::{Row, StoreError, Tx, access, api_tokens, heartbeats, params, second_factors};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::hosting::revocations::{
-    Credentials, Revocation, TokenAccess, UserAccess,
+    Credentials, PageAudience, Revocation, TokenAccess, UserAccess,
 };
 use hyperverge_control_core::ids::{ApiTokenId, MonitorId, OrganisationId, StatusPageId, UserId};
 use hyperverge_control_core::people::Role;
@@ -91,6 +91,10 @@ impl CarryOver<'_> {
                 self.copy_page_password(*id).await?;
                 let name = page_passwords[id].name.clone();
                 ("kept the latest password of", ("status-page", id.to_string(), name))
+            }
+            Revocation::RestrictPage(id, audience) => {
+                self.restrict_page(*id, audience).await?;
+                ("restricted", ("status-page", id.to_string(), page_passwords[id].name.clone()))
             }
         };
 
@@ -208,6 +212,19 @@ impl CarryOver<'_> {
         let sealed_key = self.reencrypt(&context, row.get("sealed_key")?);
         let values = params![self.organisation, id, row.get::<String>("key_hash")?, sealed_key];
         self.restored.execute(UPDATE, values).await.map(drop)
+    }
+
+    async fn restrict_page(
+        &mut self,
+        id: StatusPageId,
+        audience: &PageAudience,
+    ) -> Result<(), StoreError> {
+        const SQL: &str = "UPDATE status_pages SET networks = $3, published = (published AND $4),
+                published_with_password = (published_with_password AND $4)
+            WHERE organisation_id = $1 AND id = $2";
+        let networks = crate::to_json_column("networks", &audience.networks)?;
+        let values = params![self.organisation, id, networks, audience.is_published];
+        self.restored.execute(SQL, values).await.map(drop)
     }
 
     async fn copy_page_password(&mut self, id: StatusPageId) -> Result<(), StoreError> {

@@ -3,7 +3,7 @@
 use crate::audit::RESTORE_ACTOR;
 use crate::{Column, Row, StoreError, Tx, from_row, params, second_factors};
 use hyperverge_control_core::hosting::revocations::{
-    AgentAccess, Credentials, HashedSecret, Previous, TokenAccess, UserAccess,
+    AgentAccess, Credentials, HashedSecret, PageAudience, Previous, TokenAccess, UserAccess,
 };
 use hyperverge_control_core::ids::{AuditEntryId, OrganisationId, UserId};
 use hyperverge_control_core::time::Timestamp;
@@ -52,7 +52,13 @@ pub async fn load_credentials(
     const PAGE_PASSWORDS: &str =
         "SELECT id, name, password AS hash FROM status_pages WHERE organisation_id = $1";
 
+    const PAGE_AUDIENCES: &str =
+        "SELECT id, (published OR published_with_password) AS is_published, networks
+        FROM status_pages WHERE organisation_id = $1";
+
     let now = tx.now().await?;
+    let read_audience =
+        |row: &Row| Ok(from_row!(row => PageAudience { get: is_published; json: networks; }));
     let read_token = |row: &Row| {
         Ok(from_row!(row => TokenAccess {
             get: name, owner = "person_id";
@@ -78,6 +84,7 @@ pub async fn load_credentials(
         agents: load_by_id(tx, AGENTS, organisation, read_agent).await?,
         ping_keys: load_by_id(tx, PING_KEYS, organisation, read_secret).await?,
         page_passwords: load_by_id(tx, PAGE_PASSWORDS, organisation, read_secret).await?,
+        page_audiences: load_by_id(tx, PAGE_AUDIENCES, organisation, read_audience).await?,
     })
 }
 

@@ -15,7 +15,7 @@ const EXEMPT_TABLES: &[(&str, &str)] = &[
     ),
     (
         "work that is deleted when done",
-        "expiring_certificates fallback_mentions outdated_records status_announcements status_letters unplanned_monitors unusual_series upkeep",
+        "bulk_edits expiring_certificates fallback_mentions outdated_records status_announcements status_letters unplanned_monitors unusual_series upkeep",
     ),
     (
         "people create and delete them",

@@ -126,7 +126,7 @@ fn failed_backup_reports_error_and_cleans_up() {
     let stderr =
         installation.run_err(&["backup", &file], &[("HYPERVERGE_BACKUP_PASSPHRASE", "short")]);
     assert!(stderr.contains("at least 12 characters"), "{stderr}");
-    let stderr = installation.run_err(&["backup", &file], &[]);
+    let stderr = installation.run_err(&["backup", &file], &[("HYPERVERGE_BACKUP_PASSPHRASE", "")]);
     assert!(stderr.contains("no passphrase was given; use --passphrase-file"), "{stderr}");
 
     fs::write(installation.path().join("passphrase"), "correct horse battery\n").unwrap();

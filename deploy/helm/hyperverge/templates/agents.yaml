@@ -5,7 +5,8 @@
 {{- range $key, $value := $entry }}{{ $_ := set $agent $key $value }}{{ end }}
 {{- $names := dict "root" $root "component" "agent" "tag" $agent.imageTag }}
 {{- $fullName := printf "%s-agent-%s" $root.Release.Name $name }}
-{{- $replicas := hasKey $agent "replicas" | ternary $agent.replicas 1 | int }}
+{{- $hasReplicas := not (kindIs "invalid" $agent.replicas) }}
+{{- $replicas := $hasReplicas | ternary $agent.replicas 1 | int }}
 {{- /* Kubernetes accepts a StatefulSet with a longer name, but cannot create its pods. */}}
 {{- if not (regexMatch "^[a-z0-9-]{1,51}[a-z0-9]$" $fullName) }}
 {{- fail (printf "agents.%s: the name %s must be at most 52 lower-case letters, digits and hyphens, and must not start or end with a hyphen" $name $fullName) }}
@@ -27,7 +28,9 @@ metadata:
   namespace: {{ $root.Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
 spec:
+  {{- if or $hasReplicas (not $agent.ephemeral) }}
   replicas: {{ $replicas }}
+  {{- end }}
   selector:
     matchLabels: {{- include "hyperverge.selector" $names | nindent 6 }}
       hyperverge/agent: {{ $name | quote }}

@@ -4,7 +4,7 @@ use super::ResourceKind;
 use super::batch::ApplyBatch;
 use super::one::{ApplyRun, check_revision};
 use super::order::dependency_order;
-use super::prune::prune;
+use super::prune::{list_managed, prune};
 use super::request::RawResource;
 use super::response::ResponseBuilder;
 use crate::Problem;
@@ -30,13 +30,16 @@ pub(super) async fn apply_all(
             response.add_rejected(index, resource, Problem::invalid_field("kind", message))?;
         }
         // Check revisions first, because a rename gives the resources that refer to it a new one.
-        if run.options.strict
+        if run.options.is_strict()
             && let Err(problem) = check_revision(ctx, run, index, resource).await
         {
             response.add_rejected(index, resource, problem)?;
         }
     }
 
+    // Applying a resource overwrites the paths that pruning needs.
+    let managed =
+        if run.options.prune { list_managed(ctx, run.options).await? } else { Vec::new() };
     let mut applied_resources = BTreeSet::new();
     let mut updated_secrets = Vec::new();
     let mut batch = ApplyBatch::new(run);
@@ -71,7 +74,7 @@ pub(super) async fn apply_all(
     }
 
     if run.options.prune && !response.has_errors() {
-        prune(ctx, run.options, &applied_resources, response).await?;
+        prune(ctx, run.options, managed, &applied_resources, response).await?;
     }
 
     // Propagate secret changes last, so that a secret and its monitors can move to a new host in

@@ -74,10 +74,10 @@ impl UpsertOutcome {
 type AppliedIds = BTreeSet<(ResourceKind, Uuid)>;
 
 /// Creates and updates resources to match your configuration files. Either all changes are applied
-/// or none are. Set `strict` to get an HTTP error if a resource is rejected.
+/// or none are. A rejected resource causes an HTTP error.
 #[utoipa::path(post, path = "/apply", tag = "monitors", operation_id = "apply",
     params(ApplyQuery), request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult),
-        (status = 412, description = "In strict mode, a resource's `revision` is outdated")))]
+        (status = 412, description = "A resource's `revision` is outdated")))]
 async fn apply(
     State(api): State<Api>,
     Viewer(caller): Viewer,
@@ -134,13 +134,14 @@ async fn apply(
     if caller.is_team_editor && !options.dry_run && response.is_forbidden() {
         return Err(response.into_problem().with_status(StatusCode::FORBIDDEN));
     }
-    if options.strict && response.has_errors() {
+    if options.is_strict() && response.has_errors() {
         return Err(response.into_problem());
     }
 
     let should_commit = !options.dry_run && !response.has_errors();
     if should_commit {
-        if options.return_resources.unwrap_or(options.strict) {
+        // The resources can include a webhook's secret, so only return them on request.
+        if options.return_resources.or(options.strict) == Some(true) {
             response.load_resources(&mut ctx).await?;
         }
         tx.commit().await?;
@@ -186,13 +187,13 @@ fn validate_prune(
 
 fn validate_paths(options: &ApplyOptions) -> Result<(), Problem> {
     let (max_paths, max_bytes) = SOURCE_PATH_LIMITS;
-    if options.paths.len() > max_paths
-        || options.paths.iter().map(String::len).sum::<usize>() > max_bytes
-    {
-        return Err(Problem::invalid_field(
-            "paths",
-            format!("must contain at most {max_paths} paths, totalling at most {max_bytes} bytes"),
-        ));
+    for (field, paths) in [("paths", &options.paths), ("removed_paths", &options.removed_paths)] {
+        if paths.len() > max_paths || paths.iter().map(String::len).sum::<usize>() > max_bytes {
+            let rule = format!(
+                "must contain at most {max_paths} paths, totalling at most {max_bytes} bytes"
+            );
+            return Err(Problem::invalid_field(field, rule));
+        }
     }
     Ok(())
 }

@@ -185,16 +185,17 @@ async fn save<R: Writable>(
 /// Fails if the request may not change an existing resource that has this owner.
 fn ensure_may_overwrite(owner: Option<&Owner>, options: &ApplyOptions) -> Result<(), Problem> {
     let message = match owner.map(|owner| ownership_conflict(owner, options)) {
-        Some(Some((noun, name, _))) if !options.take_over.unwrap_or(!options.strict) => {
+        Some(Some((noun, name, _))) if !options.take_over.unwrap_or(!options.is_strict()) => {
             let flag = if noun == "source" { " with --source" } else { "" };
             format!(
                 "belongs to a resource managed by the {noun} {name}; choose another name, \
-                 apply it as part of that {noun}{flag}, or use --take-over to manage it from here"
+                 apply it as part of that {noun}{flag}, or use --take-over (`take_over` in the API) \
+                 to manage it from here"
             )
         }
-        None if !options.adopt.unwrap_or(!options.strict) => {
+        None if !options.adopt.unwrap_or(!options.is_strict()) => {
             "belongs to a manually created resource; choose another name, or adopt it with \
-             --take-over (`adopt` in the API)"
+             --adopt (`adopt` in the API)"
                 .to_owned()
         }
         _ => return Ok(()),

@@ -10,18 +10,18 @@ use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, sources};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::path::Path;
 use uuid::Uuid;
 
 /// A resource that was applied from the request's source and repository.
-struct Managed {
+pub(super) struct Managed {
     kind: ResourceKind,
     id: Uuid,
     paths: Vec<String>,
 }
 
-async fn list_managed(
+pub(super) async fn list_managed(
     ctx: &mut Context<'_>,
     options: &ApplyOptions,
 ) -> Result<Vec<Managed>, Problem> {
@@ -63,22 +63,29 @@ pub(super) async fn authorise_source(
     )))
 }
 
-/// Deletes the source's resources that are not in `applied_resources`. A resource that is still
-/// referenced is retried after the others.
+/// Deletes the resources in `managed` that came from the request's paths, and are not in
+/// `applied_resources`. A resource that is still referenced is retried after the others.
 pub(super) async fn prune(
     ctx: &mut Context<'_>,
     options: &ApplyOptions,
+    managed: Vec<Managed>,
     applied_resources: &AppliedIds,
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
     let organisation = ctx.organisation;
+    let (applied, missing): (Vec<_>, Vec<_>) =
+        managed.into_iter().partition(|entry| applied_resources.contains(&(entry.kind, entry.id)));
+    let earlier_requests = BTreeSet::from_iter(applied.into_iter().map(|entry| entry.paths));
+
     let mut queue = VecDeque::new();
-    for Managed { kind, id, paths } in list_managed(ctx, options).await? {
-        if applied_resources.contains(&(kind, id)) {
+    for Managed { kind, id, paths } in missing {
+        let unread = unread_paths(&paths, options, earlier_requests.contains(&paths));
+        if !unread.is_empty() {
+            response.unread_paths.extend(unread.into_iter().cloned());
             continue;
         }
         match kind.authorise(ctx, id).await {
-            Ok(()) => queue.push_back((kind, id, paths)),
+            Ok(()) => queue.push_back((kind, id)),
             // Leave resources that have been handed over to another team.
             Err(problem) if problem.is_forbidden() => {}
             Err(problem) => return Err(problem),
@@ -98,18 +105,13 @@ pub(super) async fn prune(
     });
 
     let mut consecutive_failures = 0;
-    while let Some((kind, id, paths)) = queue.pop_front() {
+    while let Some((kind, id)) = queue.pop_front() {
         if kind == ResourceKind::Monitor {
             let monitors: VecDeque<_>;
             (monitors, queue) =
                 queue.into_iter().partition(|(kind, ..)| *kind == ResourceKind::Monitor);
-            let paths_by_monitor = monitors
-                .into_iter()
-                .map(|(_, id, paths)| (id, paths))
-                .chain([(id, paths)])
-                .map(|(id, paths)| (MonitorId::from_uuid(id), paths))
-                .collect();
-            prune_monitors(ctx.tx, ctx.caller, options, paths_by_monitor, response).await?;
+            let ids = monitors.into_iter().map(|(_, id)| id).chain([id]).map(MonitorId::from_uuid);
+            prune_monitors(ctx.tx, ctx.caller, ids.collect(), response).await?;
             consecutive_failures = 0;
             continue;
         }
@@ -118,8 +120,7 @@ pub(super) async fn prune(
             Ok(name) => {
                 sources::delete(ctx.tx, organisation, kind.as_ref(), vec![id]).await?;
                 if let Some(name) = name {
-                    let warnings = Vec::from_iter(unread_path_warning(&paths, &options.paths));
-                    response.add_pruned(kind, name, warnings)?;
+                    response.add_pruned(kind, name, Vec::new())?;
                 }
                 consecutive_failures = 0;
             }
@@ -132,49 +133,50 @@ pub(super) async fn prune(
             }
             Err(_) => {
                 consecutive_failures += 1;
-                queue.push_back((kind, id, paths));
+                queue.push_back((kind, id));
             }
         }
     }
     Ok(())
 }
 
-/// Deletes monitors in bulk. `paths` maps each monitor's ID to the paths that it was applied from.
+/// Deletes monitors in bulk.
 async fn prune_monitors(
     tx: &mut Tx,
     caller: Caller,
-    options: &ApplyOptions,
-    paths: BTreeMap<MonitorId, Vec<String>>,
+    mut ids: Vec<MonitorId>,
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
     let kind = ResourceKind::Monitor;
-    let ids = Vec::from_iter(paths.keys().copied());
+    ids.sort_unstable();
     let referrers = Referrers::load(tx, caller.organisation, None).await?;
-    for PruneOutcome { id, name, error } in monitors::prune(tx, caller, ids.clone()).await? {
+    for PruneOutcome { name, error, .. } in monitors::prune(tx, caller, ids.clone()).await? {
         if let Some(problem) = error {
             response.add_prune_failure(kind, name, problem)?;
             continue;
         }
 
-        let warnings = referrers.for_monitor(&name).map(MonitorReference::warning);
-        let warnings = warnings.chain(unread_path_warning(&paths[&id], &options.paths)).collect();
+        let warnings = referrers.for_monitor(&name).map(MonitorReference::warning).collect();
         response.add_pruned(kind, name, warnings)?;
     }
     Ok(sources::delete(tx, caller.organisation, kind.as_ref(), ids).await?)
 }
 
-/// Returns a warning if a resource was applied from a path that this request did not read.
-fn unread_path_warning(stored_paths: &[String], request_paths: &[String]) -> Option<String> {
+/// Returns those of a resource's `stored_paths` that may still define it.
+///
+/// A removed path counts as read only if `is_same_job`, because another team's directory can also be
+/// missing from an old commit.
+fn unread_paths<'a>(
+    stored_paths: &'a [String],
+    options: &ApplyOptions,
+    is_same_job: bool,
+) -> Vec<&'a String> {
+    if options.paths.is_empty() {
+        return Vec::new();
+    }
     let was_read = |path: &String| {
-        request_paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix))
+        options.paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix))
+            || (is_same_job && options.removed_paths.contains(path))
     };
-    let unread_paths: Vec<&str> =
-        stored_paths.iter().filter(|path| !was_read(path)).map(String::as_str).collect();
-    (!request_paths.is_empty() && !unread_paths.is_empty()).then(|| {
-        let unread_paths = unread_paths.join(", ");
-        format!(
-            "this resource may be defined in {unread_paths}, which is not part of this apply; \
-             use a separate --source for each directory"
-        )
-    })
+    stored_paths.iter().filter(|path| !was_read(path)).collect()
 }

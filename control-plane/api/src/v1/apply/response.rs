@@ -38,6 +38,8 @@ pub(super) struct ResponseBuilder {
     rejected_indices: BTreeSet<usize>,
     upserted: Vec<Upserted>,
     resources: Option<Vec<Box<RawValue>>>,
+    /// The paths whose resources `prune` kept.
+    pub(super) unread_paths: BTreeSet<String>,
 }
 
 /// A resource of the request that is now stored.
@@ -62,6 +64,7 @@ impl ResponseBuilder {
             rejected_indices: BTreeSet::new(),
             upserted: Vec::new(),
             resources: None,
+            unread_paths: BTreeSet::new(),
         }
     }
 
@@ -270,6 +273,7 @@ impl ResponseBuilder {
             items: self.items,
             truncated,
             ignores_secrets: !caller.can_edit(),
+            unread_paths: Vec::from_iter(self.unread_paths),
             resources: self.resources,
         };
         let mut json = Vec::with_capacity(self.items_bytes + ENVELOPE_BYTES);

@@ -14,8 +14,8 @@ pub(super) use test::test_result;
 
 use crate::page::{ListQuery, Paged};
 use crate::resource::{
-    Access, Context, Endpoints, Identity, Kind, Listed, Loadable, NoFilter, PatchStyle, Resource,
-    Schemas, SourceFilter,
+    Access, Context, Endpoints, Identity, Kind, Listed, Loadable, NoFilter, Resource, Schemas,
+    SourceFilter,
 };
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
@@ -43,9 +43,6 @@ pub(super) const KIND: Kind = Kind {
     // A channel that was disabled because its receiver is gone stays disabled unless a file
     // enables it.
     kept_by_apply: &["kind", "config", "enabled"],
-    patch_style: PatchStyle::ReplaceIgnoringNull {
-        except: &["team", "fallback", "remind_every", "time_zone"],
-    },
     audits_new_name: true,
     after_commit: |api| {
         api.shared.wake_signals.delivery.notify_one();

@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::ChannelId;
-use hyperverge_control_services::notify::{self, RecipientTestResult, TestError};
+use hyperverge_control_services::notify::{self, NotifyError, RecipientTestResult, TestError};
 use hyperverge_control_store::channels;
 
 /// Sends a test notification and returns the result within 20 seconds. Disabled channels can also
@@ -57,6 +57,9 @@ impl From<TestError> for Problem {
         match error {
             TestError::Busy => {
                 Self::unavailable("too many test notifications are in progress; try again shortly")
+            }
+            TestError::Configuration(error @ NotifyError::Drill) => {
+                Self::conflict(error.to_string())
             }
             TestError::Configuration(error) => Self::internal(error),
         }

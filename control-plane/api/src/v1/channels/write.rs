@@ -22,10 +22,7 @@ impl Writable for types::Channel {
     type Request = NewChannel;
     type Prepared = ();
 
-    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
-        if !merge {
-            return;
-        }
+    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>) {
         match_header_case(patch, target, "config");
 
         // A custom channel's JSON templates are returned as strings, but may be patched as objects.
@@ -37,6 +34,11 @@ impl Writable for types::Channel {
                 *stored = template;
             }
         }
+    }
+
+    fn kept_by_put(&self, _: &Value) -> &'static [&'static str] {
+        // A default channel still stops being one if the request assigns it to a team.
+        if self.default { &[] } else { &["default"] }
     }
 
     async fn store(

@@ -7,8 +7,8 @@ pub(super) use replace::{has_expired, has_same_schedule};
 use super::silences::add_team_label;
 use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
 use crate::resource::{
-    Context, Endpoints, Identity, Input, Kind, ListFilter, PatchStyle, Resource, Saved, Schemas,
-    Stored, Writable,
+    Context, Endpoints, Identity, Input, Kind, ListFilter, Resource, Saved, Schemas, Stored,
+    Writable,
 };
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
@@ -29,7 +29,6 @@ pub(crate) const KIND: Kind = Kind {
     file_kind: "MaintenanceWindow",
     names: Some(&names::MAINTENANCE_WINDOWS),
     read_only_fields: &["source", "created_by", "state", "unknown_monitors", "next_starts_at"],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &[] },
     after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
     ..Kind::new("/maintenance-windows", "maintenance window", "notification")
 };

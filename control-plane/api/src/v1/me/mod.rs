@@ -57,6 +57,8 @@ async fn me(
         role: caller.role.into(),
         all_teams: teams::list_names(&mut tx, caller.organisation).await?,
         teams: teams::for_actor(&mut tx, caller.organisation, caller.actor).await?,
+        must_store_backup_passphrase: super::backups::must_store(&api, &mut tx, &caller).await?,
+        drill: api.shared.settings().is_drill,
         organisation,
     }))
 }

@@ -1,5 +1,6 @@
 //! Endpoints for managing monitors, reading their states and results, and running on-demand checks.
 
+pub(super) mod bulk_edit;
 pub(super) mod capabilities;
 mod check;
 mod create;
@@ -195,8 +196,8 @@ impl Writable for types::Monitor {
         create::load_clone_source(request).await
     }
 
-    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
-        patch::adjust(target, patch, merge);
+    fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>) {
+        patch::adjust(target, patch);
     }
 
     async fn store(

@@ -4,8 +4,8 @@ use crate::resource::match_header_case;
 use hyperverge_protocol::monitor::EXPIRY_FIELD_PAIRS;
 use serde_json::{Map, Value};
 
-/// Prepares `patch` and `target` for merging. `merge` is the request's `merge` parameter.
-pub(super) fn adjust(target: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
+/// Prepares `patch` and `target` for merging.
+pub(super) fn adjust(target: &mut Value, patch: &mut Map<String, Value>) {
     if let Some(url) = patch.remove("url") {
         patch.entry("target").or_insert(url);
     }
@@ -29,9 +29,9 @@ pub(super) fn adjust(target: &mut Value, patch: &mut Map<String, Value>, merge: 
             }
         }
 
-        // Replace JSON schemas entirely by default, because merging would keep old rules and drop
+        // Replace JSON schemas entirely, because merging would keep old rules and drop
         // `"const": null`.
-        if !merge && fields.get("schema").is_some_and(Value::is_object) {
+        if fields.get("schema").is_some_and(Value::is_object) {
             target[section]["schema"] = fields.remove("schema").unwrap_or_default();
         }
     }

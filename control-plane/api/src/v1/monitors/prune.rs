@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The outcome of trying to delete one monitor.
 pub(in crate::v1) struct PruneOutcome {
-    pub(in crate::v1) id: MonitorId,
+    id: MonitorId,
     pub(in crate::v1) name: String,
     /// The reason why the monitor was not deleted, or `None` if it was.
     pub(in crate::v1) error: Option<Problem>,

@@ -4,17 +4,18 @@ use super::KIND;
 use crate::caller::Viewer;
 use crate::id::Id;
 use crate::input::Params;
-use crate::limits::MAX_REVISION_AUDIT_ENTRIES;
+use crate::limits::{MAX_REVISION_AUDIT_ENTRIES, RENAME_BATCH_SIZE};
 use crate::page::{Page, PageQuery, Paged};
 use crate::{Api, Problem};
 use axum::extract::State;
 use hyperverge_api_types::MonitorRevision;
 use hyperverge_control_core::audit::Diff;
-use hyperverge_control_core::ids::MonitorId;
+use hyperverge_control_core::ids::{AuditEntryId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, AuditedResource, Entry};
 use hyperverge_control_store::monitor_revisions::{self, Revision};
+use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Lists the stored versions of a monitor, most recent first, with who saved each one and what
@@ -45,12 +46,9 @@ pub(super) async fn list(
         audit::list_edits(&mut tx, organisation, resource, period, MAX_REVISION_AUDIT_ENTRIES)
             .await?;
 
-    let renames =
-        audit::list_renames(&mut tx, organisation, oldest.created_at, MAX_REVISION_AUDIT_ENTRIES)
-            .await?;
-
-    let items = revisions.iter().enumerate().map(|(index, revision)| {
-        to_response(revision, revisions.get(index + 1), find_edit(revision, &edits), &renames)
+    let specs = follow_renames(&mut tx, organisation, &revisions, oldest.created_at).await?;
+    let items = revisions.iter().zip(specs).enumerate().map(|(index, (revision, spec))| {
+        to_response(revision, revisions.get(index + 1), find_edit(revision, &edits), spec)
     });
     Paged::new(items.collect(), &page, |item| item.revision.to_string())
 }
@@ -66,7 +64,7 @@ fn to_response(
     revision: &Revision,
     previous: Option<&Revision>,
     edit: Option<&Entry>,
-    renames: &[Entry],
+    spec: MonitorSpec,
 ) -> MonitorRevision {
     let mut changes = Diff::default();
     if let Some(previous) = previous {
@@ -80,26 +78,44 @@ fn to_response(
         created_at: revision.created_at.into(),
         actor: edit.map(|edit| edit.actor.clone()),
         changes: changes.into(),
-        spec: follow_renames(revision, renames).into(),
+        spec: spec.into(),
     }
 }
 
-/// Returns the revision's settings, with the current names of the resources that they refer to.
-fn follow_renames(revision: &Revision, renames: &[Entry]) -> MonitorSpec {
-    let mut spec = revision.spec.clone();
-    // The current revision already has every new name.
-    let is_later =
-        |entry: &&Entry| revision.replaced_at.is_some() && entry.at > revision.created_at;
-    for rename in renames.iter().filter(is_later) {
-        let names = match rename.kind.as_str() {
-            "channel" => &mut spec.notify,
-            "region" => &mut spec.regions,
-            _ => &mut spec.depends_on,
-        };
-        let name = |index: usize| rename.changes.get("name")?[index].as_str();
-        if let Some((old_name, new_name)) = name(0).zip(name(1)) {
-            replace_name(names, old_name, new_name);
+/// Returns each revision's settings, with the current names of the resources that they refer to.
+async fn follow_renames(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    revisions: &[Revision],
+    since: Timestamp,
+) -> Result<Vec<MonitorSpec>, StoreError> {
+    let mut specs = Vec::from_iter(revisions.iter().map(|revision| revision.spec.clone()));
+    let mut after = (since, AuditEntryId::nil());
+    loop {
+        let renames = audit::list_renames(tx, organisation, after, RENAME_BATCH_SIZE).await?;
+        for rename in &renames {
+            after = (rename.at, rename.id);
+            for (revision, spec) in revisions.iter().zip(&mut specs) {
+                // The current revision already has every new name.
+                if revision.replaced_at.is_some() && rename.at > revision.created_at {
+                    apply_rename(spec, rename);
+                }
+            }
+        }
+        if (renames.len() as i64) < RENAME_BATCH_SIZE {
+            return Ok(specs);
         }
     }
-    spec
+}
+
+fn apply_rename(spec: &mut MonitorSpec, rename: &Entry) {
+    let names = match rename.kind.as_str() {
+        "channel" => &mut spec.notify,
+        "region" => &mut spec.regions,
+        _ => &mut spec.depends_on,
+    };
+    let name = |index: usize| rename.changes.get("name")?[index].as_str();
+    if let Some((old_name, new_name)) = name(0).zip(name(1)) {
+        replace_name(names, old_name, new_name);
+    }
 }

@@ -8,8 +8,8 @@ pub(super) use on_call::describe_handovers;
 
 use crate::resource::table::{self, TableResource};
 use crate::resource::{
-    Context, Endpoints, Identity, Input, Kind, PatchStyle, Resource, Saved, Schemas, SourceFilter,
-    Stored, Writable,
+    Context, Endpoints, Identity, Input, Kind, Resource, Saved, Schemas, SourceFilter, Stored,
+    Writable,
 };
 use crate::v1::channels::lock_referenced_channels;
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
@@ -36,9 +36,6 @@ pub(super) const KIND: Kind = Kind {
     post_paths: &["test"],
     read_only_fields: &["source", "on_call"],
     kept_by_apply: &["channels"],
-    patch_style: PatchStyle::ReplaceIgnoringNull {
-        except: &["match", "escalate", "hours", "rotation"],
-    },
     after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
     ..Kind::new("/routes", "route", "notification")
 };
@@ -52,7 +49,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
              already pending.",
         )
         .get("get_route", "Returns a route.")
-        .put("replace_route", "Replaces a route. Omitted fields are reset to their defaults.")
+        .put("replace_route", "Replaces a route. Omitted fields are reset to their defaults, except `match` and `hours`.")
         .patch("change_route", "Updates a route.")
         .delete(
             "delete_route",
@@ -133,6 +130,10 @@ impl Resource for types::Route {
 impl Writable for types::Route {
     type Request = RouteBody;
     type Prepared = ();
+
+    fn kept_by_put(&self, _: &serde_json::Value) -> &'static [&'static str] {
+        &["match", "hours"]
+    }
 
     async fn store(
         ctx: &mut Context<'_>,

@@ -12,7 +12,7 @@ pub(super) use write::propagate_changes;
 
 use crate::caller::require_role;
 use crate::limits::MAX_LISTED_SECRET_USES;
-use crate::resource::{Context, Endpoints, Identity, Kind, PatchStyle, Resource, Schemas};
+use crate::resource::{Context, Endpoints, Identity, Kind, Resource, Schemas};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
@@ -39,7 +39,6 @@ pub(super) const KIND: Kind = Kind {
         "failing_since",
         "failure",
     ],
-    patch_style: PatchStyle::ReplaceIgnoringNull { except: &["source", "team"] },
     has_bulk_updates: true,
     audits_new_name: true,
     after_commit: |api| {

@@ -8,7 +8,7 @@ pub(super) use view::propagate_region_rename;
 
 use crate::caller::TeamEditor;
 use crate::input::JsonBody;
-use crate::resource::{Endpoints, Kind, PatchStyle, Schemas};
+use crate::resource::{Endpoints, Kind, Schemas};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -33,9 +33,6 @@ pub(super) const KIND: Kind = Kind {
     post_paths: &["preview"],
     read_only_fields: &["source", "unknown_monitors", "password_changed_at"],
     kept_by_apply: &["title"],
-    patch_style: PatchStyle::ReplaceIgnoringNull {
-        except: &["logo", "colour", "outage_delay", "team"],
-    },
     after_commit: |api| {
         api.shared.status_pages.invalidate();
         api.shared.wake_signals.page_domains.notify_one();

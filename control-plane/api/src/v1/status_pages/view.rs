@@ -91,10 +91,14 @@ impl Writable for types::StatusPage {
     }
 
     /// A request without a password keeps the current one, so `null` must become an explicit removal.
-    fn adjust_patch(_: &mut Value, patch: &mut Map<String, Value>, merge: bool) {
-        if merge && patch.get("password").is_some_and(Value::is_null) {
+    fn adjust_patch(_: &mut Value, patch: &mut Map<String, Value>) {
+        if patch.get("password").is_some_and(Value::is_null) {
             patch.insert("remove_password".to_owned(), true.into());
         }
+    }
+
+    fn kept_by_put(&self, _: &Value) -> &'static [&'static str] {
+        &["networks"]
     }
 
     async fn store(

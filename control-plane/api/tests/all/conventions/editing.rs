@@ -11,6 +11,7 @@ const CONTENT_TYPES: [&str; 2] = ["application/json", "application/merge-patch+j
 enum Write {
     Put,
     Patch,
+    /// With `?merge=true`, which must make no difference.
     MergePatch,
 }
 
@@ -162,7 +163,11 @@ pub(super) async fn invalid_write_is_rejected(client: &Client, resource: &Resour
     assert_eq!(instance.read().await, instance.original);
 }
 
-pub(super) async fn put_resets_omitted_fields(client: &Client, resource: &Resource, edits: &Edits) {
+pub(super) async fn put_resets_only_harmless_fields(
+    client: &Client,
+    resource: &Resource,
+    edits: &Edits,
+) {
     let defaults = Instance::new(client, resource).await.original;
     let body = resource.new_body();
     let path = client.create(resource.path, &with(&body, &edits.optional)).await;
@@ -172,7 +177,9 @@ pub(super) async fn put_resets_omitted_fields(client: &Client, resource: &Resour
     let after = client.read(&path).await;
     for field in fields(&edits.optional).keys() {
         assert_ne!(before[field], defaults[field], "the sample for {field} is its default");
-        assert_eq!(after[field], defaults[field], "{field} of {path}");
+        let expected =
+            if edits.kept_by_put.contains(&field.as_str()) { &before } else { &defaults };
+        assert_eq!(after[field], expected[field], "{field} of {path}");
     }
 }
 
@@ -183,20 +190,12 @@ pub(super) async fn null_restores_default(client: &Client, resource: &Resource, 
             let instance = Instance::with_fields(client, resource, &edits.optional).await;
             instance.write(write, &json!({ field: null })).expect(200).await;
 
-            let ignored = write == Write::Patch && edits.ignores_null.contains(&field.as_str());
-            let change = if ignored { json!({}) } else { json!({ field: defaults[field] }) };
-            instance.assert_changed_by(&change, write).await;
+            instance.assert_changed_by(&json!({ field: defaults[field] }), write).await;
         }
     }
 }
 
-/// Released clients replace nested objects using either content type, so only `?merge=true` may
-/// enable merging.
-pub(super) async fn nested_objects_merge_on_request(
-    client: &Client,
-    resource: &Resource,
-    edits: &Edits,
-) {
+pub(super) async fn nested_objects_are_merged(client: &Client, resource: &Resource, edits: &Edits) {
     for (field, partial) in fields(&edits.nested) {
         let patch = json!({ field: partial });
         let replaced = Instance::with_fields(client, resource, &patch).await.original[field].take();
@@ -206,14 +205,9 @@ pub(super) async fn nested_objects_merge_on_request(
                 let merged = with(&instance.original[field], partial);
                 assert_ne!(merged, replaced, "the sample for {field} must omit a key");
 
-                instance
-                    .write(write, &patch)
-                    .header("content-type", content_type)
-                    .expect(200)
-                    .await;
-                let merges = write == Write::MergePatch || edits.always_merges;
-                let expected = if merges { &merged } else { &replaced };
-                instance.assert_changed_by(&json!({ field: expected }), write).await;
+                let request = instance.write(write, &patch).header("content-type", content_type);
+                request.expect(200).await;
+                instance.assert_changed_by(&json!({ field: merged }), write).await;
             }
         }
     }

@@ -96,9 +96,9 @@ async fn broken_conventions(client: &Client, resource: &Resource) -> Vec<String>
             check!(editing::stale_write_is_rejected, edits);
             check!(editing::only_one_concurrent_write_wins, edits);
             check!(editing::invalid_write_is_rejected, edits);
-            check!(editing::put_resets_omitted_fields, edits);
+            check!(editing::put_resets_only_harmless_fields, edits);
             check!(editing::null_restores_default, edits);
-            check!(editing::nested_objects_merge_on_request, edits);
+            check!(editing::nested_objects_are_merged, edits);
             check!(editing::name_works_in_path);
         }
         Lifecycle::Immutable => {

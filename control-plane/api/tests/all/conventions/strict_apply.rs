@@ -42,7 +42,7 @@ async fn rejection_returns_problem_and_writes_nothing() {
         ] {
             let resources = json!([monitor("new"), edited, rejected]);
             for dry_run in [true, false] {
-                let options = json!({ "strict": true, "prune": true, "dry_run": dry_run });
+                let options = json!({ "prune": true, "dry_run": dry_run });
                 let response =
                     apply(&client, &resources, &options).token(&editor).expect(status).await;
                 assert_eq!(response.headers["content-type"], "application/problem+json");
@@ -58,21 +58,25 @@ async fn rejection_returns_problem_and_writes_nothing() {
 }
 
 #[tokio::test]
-async fn default_mode_adopts_takes_over_and_ignores_revision() {
+async fn lenient_mode_adopts_takes_over_and_ignores_revision() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;
         let path = client.create("/monitors", &monitor_body("shop")).await;
         let resources = json!([with(&monitor("shop"), &json!({ "revision": 7 }))]);
 
-        let result =
-            apply(&client, &resources, &json!({ "adopt": false })).expect(200).await.json();
+        let result = apply(&client, &resources, &json!({ "strict": false, "adopt": false }))
+            .expect(200)
+            .await
+            .json();
         assert_eq!(result["applied"], false);
         assert_eq!(column(&result["items"], "action"), ["refused"]);
         assert_eq!(client.read(&path).await["source"], Value::Null);
 
         for source in ["git", "ci"] {
-            let result =
-                apply(&client, &resources, &json!({ "source": source })).expect(200).await.json();
+            let result = apply(&client, &resources, &json!({ "strict": false, "source": source }))
+                .expect(200)
+                .await
+                .json();
             assert_eq!(result["resources"], Value::Null);
             assert_eq!(client.read(&path).await["source"], source);
         }

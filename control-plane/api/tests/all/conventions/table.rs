@@ -59,12 +59,10 @@ pub(super) struct Edits {
     pub(super) required: &'static str,
     /// Optional fields, with values that differ from their defaults.
     pub(super) optional: Value,
-    /// The `optional` fields for which PATCH ignores `null` unless `?merge=true` is set.
-    pub(super) ignores_null: &'static [&'static str],
+    /// The `optional` fields whose defaults would widen an audience or delete records.
+    pub(super) kept_by_put: &'static [&'static str],
     /// Partial updates to the objects in `optional`.
     pub(super) nested: Value,
-    /// Whether PATCH merges nested objects even without `?merge=true`.
-    pub(super) always_merges: bool,
     /// Fields that can't be changed, with values that are otherwise valid.
     pub(super) immutable: Value,
 }
@@ -75,9 +73,8 @@ impl Edits {
             change,
             required: "name",
             optional: json!({}),
-            ignores_null: &[],
+            kept_by_put: &[],
             nested: json!({}),
-            always_merges: false,
             immutable: json!({}),
         }
     }
@@ -178,7 +175,6 @@ fn monitors() -> Resource {
         optional: json!({ "interval": "5m", "enabled": false, "notify": ["primary"],
             "labels": { "team": "shop", "tier": "1" } }),
         nested: json!({ "labels": { "tier": "2" } }),
-        always_merges: true,
         ..Edits::new(json!({ "title": "Changed" }))
     };
     Resource::editable("/monitors", edits, monitor_body).applied_as("Monitor")
@@ -186,9 +182,9 @@ fn monitors() -> Resource {
 
 fn channels() -> Resource {
     let edits = Edits {
-        optional: json!({ "enabled": false, "remind_every": "2h", "time_zone": "Europe/Berlin",
+        optional: json!({ "enabled": false, "default": false, "remind_every": "2h", "time_zone": "Europe/Berlin",
             "templates": { "title": "Alert", "text": "Details" } }),
-        ignores_null: &["enabled", "templates"],
+        kept_by_put: &["default"],
         nested: json!({ "templates": { "title": "Changed" } }),
         immutable: json!({ "kind": "webhook" }),
         ..Edits::new(json!({ "time_zone": "Asia/Tokyo" }))
@@ -201,6 +197,7 @@ fn routes() -> Resource {
         optional: json!({ "match": { "labels": { "team": "shop" }, "severity": ["warning"] },
             "escalate": [{ "after": "10m", "channels": ["secondary"] }],
             "hours": [{ "from": "09:00", "until": "17:00", "time_zone": "Europe/Berlin" }] }),
+        kept_by_put: &["match", "hours"],
         nested: json!({ "match": { "severity": ["critical"] } }),
         ..Edits::new(json!({ "channels": ["secondary"] }))
     };
@@ -244,6 +241,7 @@ fn report_schedules() -> Resource {
         optional: json!({ "title": "Shop", "public": true,
             "labels": { "team": "shop", "tier": "1" } }),
         nested: json!({ "labels": { "tier": "2" } }),
+        kept_by_put: &["labels"],
         ..Edits::new(json!({ "to": ["sales@acme.test"] }))
     };
     let body = |name: &str| json!({ "name": name, "to": ["ops@acme.test"] });
@@ -263,7 +261,7 @@ fn status_pages() -> Resource {
     let edits = Edits {
         optional: json!({ "colour": "#112233", "published": true, "networks": ["192.0.2.0/24"],
             "links": [{ "title": "Help", "url": "https://acme.test/help" }] }),
-        ignores_null: &["published", "networks", "links"],
+        kept_by_put: &["networks"],
         ..Edits::new(json!({ "title": "Changed" }))
     };
     Resource::editable("/status-pages", edits, |name| json!({ "name": name, "title": "Acme" }))
@@ -275,7 +273,7 @@ fn status_posts() -> Resource {
         required: "title",
         optional: json!({ "parts": ["Shop"],
             "updates": [{ "state": "looking", "text": "Investigating" }] }),
-        ignores_null: &["parts", "updates"],
+        kept_by_put: &["updates"],
         immutable: json!({ "page": "secondary", "kind": "maintenance" }),
         ..Edits::new(json!({ "title": "Changed" }))
     };
@@ -288,7 +286,7 @@ fn status_posts() -> Resource {
 fn regions() -> Resource {
     let edits = Edits {
         optional: json!({ "private": true }),
-        ignores_null: &["private"],
+        kept_by_put: &["private"],
         ..Edits::new(json!({ "private": true }))
     };
     Resource::editable("/regions", edits, |name| json!({ "name": name }))
