@@ -9,16 +9,18 @@ folder with packages of the latest release: then these are installed first, and 
 import contextlib
 import os
 import pathlib
+import shutil
 import sys
 
 from apt_and_rpm import RELEASE, Apt, Manager, Rpm
 from emulated import check_arm64
 from goals import check_exposure, check_sizes, check_starts
-from product import USERS, Product
+from product import CONFIG, OWNER, USERS, Product
 from root import FOLDER, Root, fail, say
 
 STATE = {"control-plane": "var/lib/hyperverge", "agent": "var/lib/hyperverge-agent"}
 BACKUPS = "var/lib/hyperverge/backups/*.backup"
+PROGRAM = "/usr/bin/hyperverge-control-plane"
 SPOOLED_BATCHES = 5
 SPOOLED_SECONDS = 60
 IS_OPTIMISED = os.environ.get("HYPERVERGE_PACKAGE_PROFILE") != "dev"
@@ -48,6 +50,29 @@ def upgrade(product: Product, manager: Manager) -> None:
     product.start("agent", "run")
     after = max(product.slots())
     product.wait("the new agent reports", SPOOLED_SECONDS, lambda: max(product.slots()) > after)
+
+
+def is_backed_up(product: Product) -> bool:
+    return any(product.target_url.encode() in file.read_bytes() for file in product.root.path.glob(BACKUPS))
+
+
+def restore_elsewhere(product: Product) -> None:
+    """Restores the latest backup in another root, with only the passphrase that the owner is shown."""
+    passphrase = product.call("POST", "/api/v1/backups/passphrase")["passphrase"]
+    other = Root.make(FOLDER / "other-host")
+    Apt(other).install()
+    shutil.copy(max(product.root.path.glob(BACKUPS)), other.path / "root/backup")
+    (other.path / "root/passphrase").write_text(passphrase)
+    other.run(PROGRAM, "restore", *CONFIG["control-plane"], "--passphrase-file", "/root/passphrase", "/root/backup")
+
+    logs = FOLDER / "other-host-logs"
+    logs.mkdir(exist_ok=True)
+    with contextlib.closing(Product(other, logs)) as restored:
+        restored.configure()
+        restored.start_control_plane()
+        restored.token = restored.call("POST", "/auth/login", OWNER)["access_token"]
+        restored.call("GET", f"/api/v1/monitors/{product.monitor}")
+    say("the backup restores the owner and the monitor on another host")
 
 
 def remove(root: Root, manager: Manager) -> None:
@@ -85,7 +110,9 @@ def check(kind: type[Apt] | type[Rpm], released: pathlib.Path | None) -> None:
         if released:
             upgrade(product, manager)
             check_owners(root)
-        product.wait("a backup exists", SPOOLED_SECONDS, lambda: any(root.path.glob(BACKUPS)))
+        product.wait("the monitor is backed up", SPOOLED_SECONDS, lambda: is_backed_up(product))
+        if kind is Apt:
+            restore_elsewhere(product)
         check_exposure(root)
         if IS_OPTIMISED:
             check_starts(product)

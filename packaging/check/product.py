@@ -51,6 +51,7 @@ class Product:
         self.token: str | None = None
         self.monitor = ""
         self.target = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Target)
+        self.target_url = f"http://127.0.0.1:{self.target.server_port}/"
         threading.Thread(target=self.target.serve_forever, daemon=True).start()
 
     def configure(self) -> None:
@@ -84,7 +85,7 @@ class Product:
         token = self.call("POST", "/api/v1/enrollment-tokens", {"region": "here"})["token"]
         self.root.run("/usr/bin/hyperverge-agent", "enroll", token, *CONFIG["agent"], user=USERS["agent"])
         self.start("agent", "run")
-        spec = {"name": "check", "target": f"http://127.0.0.1:{self.target.server_port}/", "interval": "1s", "timeout": "1s"}
+        spec = {"name": "check", "target": self.target_url, "interval": "1s", "timeout": "1s"}
         self.monitor = self.call("POST", "/api/v1/monitors", spec)["id"]
         self.wait("the monitor is up", UP_SECONDS, lambda: self.regions() == ["up"])
         say("an agent enrolled, and its monitor is up")

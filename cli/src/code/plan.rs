@@ -49,18 +49,19 @@ impl Plan {
         resources.iter().for_each(rules::print_warnings);
 
         let source = source.unwrap_or_else(|| UNMANAGED_SOURCE.to_owned());
-        let mut removed_paths = Vec::new();
+        let mut stored_paths = Vec::new();
         if files.prune {
             let sources =
                 Paginator::new(&client()?, "sources").fetch_all::<Page<Source>, _>().await?;
-            let stored = sources.into_iter().find(|stored| stored.name == source);
-            removed_paths =
-                source::removed_paths(paths, stored.map_or(Vec::new(), |stored| stored.paths));
+            if let Some(stored) = sources.into_iter().find(|stored| stored.name == source) {
+                stored_paths = stored.paths;
+            }
         }
 
         let options = ApplyRequest {
             source,
-            removed_paths,
+            defined_elsewhere: source::defined_elsewhere(paths, &stored_paths),
+            removed_paths: source::removed_paths(paths, stored_paths),
             resources: Vec::new(),
             prune: files.prune,
             dry_run: true,
@@ -131,7 +132,7 @@ impl Plan {
 
         if !outcome.result.unread_paths.is_empty() {
             print::stderr_line(&format!(
-                "Resources that were applied from {} aren't pruned, because this command didn't read \
+                "Resources from {} aren't pruned, because this command didn't read \
                  those paths.",
                 outcome.result.unread_paths.join(", ")
             ));

@@ -1,11 +1,14 @@
 //! Finds the Git repository that contains the resource files. The repository's name is the default
 //! source name.
 
-use super::PlanArgs;
 use super::remote::Remote;
+use super::{PlanArgs, read};
+use hyperverge_api_types::DefinedResource;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+/// Stands for standard input, and for any path that may differ between runs of a job.
+const UNNAMED_PATH: &str = "-";
 /// Maximum number of paths in an apply request.
 const MAX_PATHS: usize = 100;
 /// Maximum combined length of the paths in an apply request.
@@ -40,14 +43,10 @@ pub(super) fn repository_root(path: &Path) -> Option<PathBuf> {
 }
 
 /// Returns the paths relative to their repository root, which is written as `.`. Paths are
-/// collapsed to their parent directories until they fit the request limits. The result is empty if
-/// any path is outside a repository.
+/// collapsed to their parent directories until they fit the request limits.
 pub(super) fn relative_paths(inputs: &[PathBuf]) -> Vec<String> {
-    let to_relative = |path: &PathBuf| {
-        Some(path.canonicalize().ok()?.strip_prefix(repository_root(path)?).ok()?.to_owned())
-    };
-    let mut paths: BTreeSet<PathBuf> =
-        inputs.iter().map(to_relative).collect::<Option<_>>().unwrap_or_default();
+    let to_relative = |path: &PathBuf| relative_path(path).unwrap_or_else(|| UNNAMED_PATH.into());
+    let mut paths = BTreeSet::from_iter(inputs.iter().map(to_relative));
 
     let path_len = |path: &PathBuf| path.to_string_lossy().len().max(1);
     while paths.len() > MAX_PATHS
@@ -64,15 +63,57 @@ pub(super) fn relative_paths(inputs: &[PathBuf]) -> Vec<String> {
     paths.into_iter().map(to_string).collect()
 }
 
+/// Outside a repository, as in a container's copy of one, paths are relative to the working
+/// directory. Nothing says that this directory is the root, so it has no name itself.
+fn relative_path(path: &Path) -> Option<PathBuf> {
+    let path = path.canonicalize().ok()?;
+    if let Some(root) = repository_root(&path) {
+        return Some(path.strip_prefix(root).ok()?.to_owned());
+    }
+    let relative = path.strip_prefix(Path::new(".").canonicalize().ok()?).ok()?;
+    (!relative.as_os_str().is_empty()).then(|| relative.to_owned())
+}
+
+/// Returns the directory that stored paths are relative to.
+fn base_dir(inputs: &[PathBuf]) -> PathBuf {
+    inputs.iter().find_map(|path| repository_root(path)).unwrap_or_else(|| ".".into())
+}
+
+/// Returns the resources in those of a source's `stored_paths` that aren't among the `inputs`, such
+/// as a file that was moved to another job's directory. That job reports any errors in its files.
+pub(super) fn defined_elsewhere(
+    inputs: &[PathBuf],
+    stored_paths: &[String],
+) -> Vec<DefinedResource> {
+    let (root, own_paths) = (base_dir(inputs), relative_paths(inputs));
+    let mut resources = Vec::new();
+    for path in stored_paths {
+        let is_own = own_paths.iter().any(|own| own == "." || Path::new(path).starts_with(own));
+        if is_own || path == UNNAMED_PATH {
+            continue;
+        }
+        for (resource, _) in read::load_allowing_unset(&[root.join(path)]).unwrap_or_default() {
+            let text = |field: &str| resource.fields[field].as_str().unwrap_or_default().to_owned();
+            resources.push(DefinedResource {
+                kind: text("kind"),
+                name: text("name"),
+                path: path.clone(),
+            });
+        }
+    }
+    resources
+}
+
 /// Returns those of a source's `stored_paths` that have been moved or deleted in the repository of
 /// `inputs`. In a sparse checkout, a missing path proves nothing.
 pub(super) fn removed_paths(inputs: &[PathBuf], mut stored_paths: Vec<String>) -> Vec<String> {
-    let Some(root) = first_repository(inputs) else { return Vec::new() };
+    let root = base_dir(inputs);
     if root.join(".git/info/sparse-checkout").exists() {
         return Vec::new();
     }
     let mut total_bytes = 0;
-    stored_paths.retain(|path| matches!(root.join(path).try_exists(), Ok(false)));
+    stored_paths
+        .retain(|path| path != UNNAMED_PATH && matches!(root.join(path).try_exists(), Ok(false)));
     stored_paths.truncate(MAX_PATHS);
     stored_paths.retain(|path| {
         total_bytes += path.len();
@@ -112,6 +153,6 @@ mod tests {
         let files: Vec<_> = (0..=MAX_PATHS).map(|number| team.join(number.to_string())).collect();
         files.iter().for_each(|file| std::fs::write(file, "").unwrap());
         assert_eq!(relative_paths(&files), ["teams/a"]);
-        assert!(relative_paths(&[team, "-".into()]).is_empty());
+        assert_eq!(relative_paths(&[team, "-".into()]), ["-", "teams/a"]);
     }
 }

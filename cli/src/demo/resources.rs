@@ -36,6 +36,7 @@ pub(super) async fn apply(client: &Client, resources: Vec<impl Serialize>) -> Re
         paths: Vec::new(),
         repository: None,
         removed_paths: Vec::new(),
+        defined_elsewhere: Vec::new(),
         strict: None,
         adopt: Some(true),
         return_resources: None,

@@ -157,6 +157,7 @@ impl<'a> Synchroniser<'a> {
             paths: Vec::new(),
             repository: None,
             removed_paths: Vec::new(),
+            defined_elsewhere: Vec::new(),
             // Rejected monitors are listed beside the valid ones, so that they can be skipped.
             strict: Some(false),
             // Protects a monitor that a user has created since the monitors were listed.

@@ -56,7 +56,7 @@ pub struct ApplyRequest<R = Value> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub return_resources: Option<bool>,
     /// The files and directories that the resources were read from, relative to the repository
-    /// root. `prune` keeps the resources that came from other paths.
+    /// root, or `-` for any other input. `prune` keeps the resources that came from other paths.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
     pub paths: Vec<String>,
@@ -65,6 +65,10 @@ pub struct ApplyRequest<R = Value> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
     pub removed_paths: Vec<String>,
+    /// Resources that `prune` must keep, because another of this source's paths defines them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub defined_elsewhere: Vec<DefinedResource>,
     /// The path of the Git remote. Different repositories with the same `source` are treated as
     /// separate sources. If omitted, resources are matched by `source` alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -73,6 +77,19 @@ pub struct ApplyRequest<R = Value> {
         schema(example = "shop/monitoring", min_length = 1, max_length = 200)
     )]
     pub repository: Option<String>,
+}
+
+/// A resource, and the path that defines it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct DefinedResource {
+    /// The kind of resource, such as `Monitor`.
+    pub kind: String,
+    /// The resource's name.
+    pub name: String,
+    /// The file or directory, as in `paths`.
+    pub path: String,
 }
 
 impl<R> ApplyRequest<R> {

@@ -156,6 +156,7 @@ async fn read_log_tail(mut body: Body) -> String {
         let (_input_empty, ..) = decoder.decode_to_string(data, &mut tail, false);
         keep_tail(&mut tail, JOB_LOG_SCAN_BYTES);
         if bytes_read > MAX_JOB_LOG_READ_BYTES {
+            tail.push_str("\n[The log is too long. Its end was not read.]");
             break;
         }
     }

@@ -30,7 +30,7 @@ pub(super) struct BackupRequest {
     pub(super) installation: InstallationTag,
     pub(super) passphrase: String,
     pub(super) status: BackupStatus,
-    /// The latest scheduled backup, if it still exists.
+    /// The latest scheduled backup, if it still exists and is complete enough.
     pub(super) known_file: Option<BackupFile>,
 }
 
@@ -48,7 +48,7 @@ pub(super) async fn back_up_if_due(
     let file = dir.join(file_name(now, installation));
     files::create_parent_dirs(&file)?;
 
-    let latest = prune(&dir, installation, settings.backup.keep, now).await?;
+    let latest = prune(settings, installation, now).await?;
     if let Some(started_at) = latest
         && known_file
             .is_some_and(|known| known.is_at(&dir.join(file_name(started_at, installation))))
@@ -65,7 +65,7 @@ pub(super) async fn back_up_if_due(
     let passphrase = Passphrase::new(&passphrase)?;
     let CreatedBackup { size_bytes, is_off_disk, dump_command } =
         create(settings, &file, true, &passphrase).await?;
-    prune(&dir, installation, settings.backup.keep, now).await?;
+    prune(settings, installation, now).await?;
 
     let new_file = Some(BackupFile::new(&file, size_bytes, is_off_disk));
     let file = file.display().to_string();
@@ -96,14 +96,14 @@ async fn ensure_database_reserve(database: &Path, dir: &Path) -> Result<(), Back
     Ok(())
 }
 
-/// Deletes interrupted backups and all but the latest `keep`, and returns the time of the latest.
+/// Deletes interrupted backups and those beyond `backup.keep`, and returns the time of the latest.
 /// Backups dated after `now` are ignored, so that they can't displace current ones.
 async fn prune(
-    dir: &Path,
+    settings: &Settings,
     installation: InstallationTag,
-    keep: u32,
     now: Timestamp,
 ) -> Result<Option<Timestamp>, BackupError> {
+    let dir = &settings.backup_dir();
     let mut backups = Vec::new();
     let mut obsolete_names = Vec::new();
     for entry in fs::read_dir(dir).map_err(io_error(dir))? {
@@ -124,8 +124,9 @@ async fn prune(
 
     backups.retain(|(time, _)| *time <= now);
     backups.sort();
-    let latest = backups.last().map(|(time, _)| *time);
-    obsolete_names.extend(backups.into_iter().rev().skip(keep as usize).map(|(_, name)| name));
+    let (times, names): (Vec<_>, Vec<_>) = backups.into_iter().unzip();
+    let obsolete = settings.backup.schedule().obsolete(&times, settings.backup.keep as usize);
+    obsolete_names.extend(obsolete.into_iter().map(|index| names[index].clone()));
     for name in obsolete_names {
         let path = dir.join(name);
         match fs::remove_file(&path) {
@@ -134,7 +135,13 @@ async fn prune(
             result => result.map_err(io_error(&path))?,
         }
     }
-    Ok(latest)
+    Ok(times.last().copied())
+}
+
+/// Returns `true` if `dir` contains a scheduled backup of any installation.
+pub(super) fn has_backups(dir: &Path) -> bool {
+    let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.any(|entry| split_file_name(&entry.file_name().to_string_lossy()).is_some())
 }
 
 fn file_name(time: Timestamp, installation: InstallationTag) -> String {

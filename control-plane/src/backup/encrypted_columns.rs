@@ -10,11 +10,10 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_api::idempotency::response_encryption_context;
 use hyperverge_control_base::keys::{DecryptError, Keys};
 use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
-use hyperverge_control_services::notify::{
-    previous_keys_context, private_key_context, signing_secret_context,
-};
 use hyperverge_control_store::assignments::part_encryption_context;
-use hyperverge_control_store::channel_secrets::config_encryption_context;
+use hyperverge_control_store::channel_secrets::{
+    config_encryption_context, previous_keys_context, private_key_context, signing_secret_context,
+};
 use hyperverge_control_store::heartbeats::key_encryption_context;
 use hyperverge_control_store::identities::refresh_token_encryption_context;
 use hyperverge_control_store::named_secrets::value_encryption_context;

@@ -1,6 +1,6 @@
 //! Runs scheduled backups, and alerts when one fails or is overdue.
 
-use super::directory::{BackupRequest, LatestBackup, back_up_if_due};
+use super::directory::{BackupRequest, LatestBackup, back_up_if_due, has_backups};
 use super::manifest::InstallationTag;
 use super::{BackupError, io_error};
 use crate::hosting::{self, HealthReport};
@@ -16,6 +16,7 @@ use hyperverge_control_store::backups::{self, BackupFile, BackupStatus};
 use hyperverge_control_store::incidents::installation::Component;
 use hyperverge_control_store::{StoreError, organisations};
 use std::io::ErrorKind;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
@@ -59,6 +60,7 @@ struct BackupTask<'a> {
     /// The outcome of the latest attempt.
     health: Option<Health>,
     has_closed_alert: bool,
+    has_looked_for_backups: bool,
 }
 
 impl<'a> BackupTask<'a> {
@@ -71,6 +73,7 @@ impl<'a> BackupTask<'a> {
             retry_at: clock::monotonic(),
             health: None,
             has_closed_alert: false,
+            has_looked_for_backups: false,
         }
     }
 
@@ -86,13 +89,19 @@ impl<'a> BackupTask<'a> {
             return Ok(BACKUP_POLL_INTERVAL);
         }
         let primary = organisations::primary_id(&mut self.shared.store.read().await?).await?;
-        let Some(primary) = primary else { return Ok(OWNER_POLL_INTERVAL) };
+        let Some(primary) = primary else {
+            if !std::mem::replace(&mut self.has_looked_for_backups, true) {
+                suggest_restore(self.settings.backup_dir());
+            }
+            return Ok(OWNER_POLL_INTERVAL);
+        };
         if !hosting::hold_lease(self.shared, NAME, BACKUP_LEASE).await? {
             *self = Self::new(self.shared);
             return Ok(BACKUP_POLL_INTERVAL);
         }
 
-        if status.is_outdated() {
+        let is_outgrown = self.is_outgrown().await?;
+        if status.is_outdated() || is_outgrown {
             self.latest = None;
         }
         let keys = &self.shared.keys;
@@ -110,7 +119,7 @@ impl<'a> BackupTask<'a> {
             tx.commit().await?;
         }
         if self.due_in().is_zero() {
-            let known_file = self.find_latest_file().await?;
+            let known_file = self.find_latest_file().await?.filter(|_| !is_outgrown);
             let installation = InstallationTag::new(primary.as_uuid());
             let request = BackupRequest { installation, passphrase, status, known_file };
             match self.back_up(request).await {
@@ -126,6 +135,14 @@ impl<'a> BackupTask<'a> {
             hosting::hold_lease(self.shared, backups::FILE_LEASE, BACKUP_LEASE).await?;
         }
         Ok(self.due_in())
+    }
+
+    async fn is_outgrown(&self) -> Result<bool, StoreError> {
+        // A backup of PostgreSQL contains no monitors.
+        let (Some(latest), Some(_)) = (self.latest, self.settings.sqlite_file()) else {
+            return Ok(false);
+        };
+        backups::is_outgrown(&mut self.shared.store.read().await?, latest).await
     }
 
     /// Returns the file of the latest scheduled backup, if it still exists.
@@ -240,6 +257,19 @@ impl<'a> BackupTask<'a> {
             .set(status.completed_at.map_or(0, Timestamp::as_secs));
         Ok(status)
     }
+}
+
+/// Warns if an empty database has backups. This uses a thread, because their disk may not respond.
+fn suggest_restore(dir: PathBuf) {
+    std::thread::spawn(move || {
+        if has_backups(&dir) {
+            warn!(
+                dir = %dir.display(),
+                "the database is empty, but there are backups; if the database was lost, run \
+                 `hyperverge-control-plane restore --replace` instead of creating an account"
+            );
+        }
+    });
 }
 
 fn describe_latest(status: BackupStatus) -> String {

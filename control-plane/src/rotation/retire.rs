@@ -86,6 +86,13 @@ pub(super) async fn retire(
     if kind == KeyKind::Wrapping {
         lines.push(crate::backup::commands::NEW_PASSPHRASE_ADVICE.into());
     }
+    if kind == KeyKind::Link {
+        lines.push(
+            "The self-signed certificate's fingerprint changes. Print it with the \
+             `fingerprint` command, and give it to the CLIs and scripts that pin the old one."
+                .into(),
+        );
+    }
     Ok(lines)
 }
 

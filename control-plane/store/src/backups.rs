@@ -2,9 +2,10 @@
 
 use crate::leases::{self, Event};
 use crate::limits::{BACKUP_LOOKUP_TIMEOUT, MAX_BACKUP_LOOKUPS};
-use crate::{StoreError, Tx};
+use crate::{StoreError, Tx, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::hosting::has_outgrown_backup;
 use hyperverge_control_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -105,6 +106,19 @@ pub async fn status(tx: &mut Tx) -> Result<BackupStatus, StoreError> {
         // A rotation dated in the future would make every new backup outdated.
         key_rotated_at: key_rotated_at.filter(|time| *time <= now),
     })
+}
+
+/// Returns `true` if so many monitors were created after `started_at` that another backup is due.
+pub async fn is_outgrown(tx: &mut Tx, started_at: Timestamp) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT created_at, (SELECT COUNT(*) FROM monitors) AS monitors,
+        (SELECT COUNT(*) FROM monitors m WHERE m.created_at BETWEEN $1 AND $2) AS missing
+        FROM installation";
+    let now = tx.now().await?;
+    let Some(row) = tx.fetch_optional(SQL, params![started_at, now]).await? else {
+        return Ok(false);
+    };
+    let age = now - row.get::<Timestamp>("created_at")?;
+    Ok(has_outgrown_backup(age, row.get("monitors")?, row.get("missing")?))
 }
 
 /// Reads a stored time, unless a restore has since reset it to zero.

@@ -18,6 +18,21 @@ struct ConfigPair<T> {
     with_values: T,
 }
 
+/// Returns the encryption context that binds a signing secret to its channel.
+pub fn signing_secret_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
+    format!("channel/{organisation_id}/{channel_id}")
+}
+
+/// Returns the encryption context that binds a private key to its channel.
+pub fn private_key_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
+    format!("channel-signer/{organisation_id}/{channel_id}")
+}
+
+/// Returns the encryption context that binds the previous signing keys to their channel.
+pub fn previous_keys_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
+    format!("channel-previous/{organisation_id}/{channel_id}")
+}
+
 /// Returns the redacted configuration and, if it contains secrets, the encrypted full
 /// configuration.
 pub fn encrypt_config(

@@ -51,7 +51,11 @@ pub async fn enqueue_next_due(tx: &mut Tx, now: Timestamp) -> Result<bool, Store
     let organisation = row.get("organisation_id")?;
     let (period, due_at) =
         schedule.spec.next_report(row.get::<Timestamp>("due_at")? - TimeDelta::MILLISECOND);
-    enqueue(tx, organisation, &schedule, &period, now).await?;
+    // After a long shutdown or with a wrong clock, most overdue periods have nothing to report.
+    let is_latest = schedule.spec.next_report(due_at).1 > now;
+    if is_latest || period.start <= crate::retention::now(tx).await? {
+        enqueue(tx, organisation, &schedule, &period, now).await?;
+    }
     schedule_next(tx, organisation, &schedule, due_at).await?;
     Ok(true)
 }

@@ -326,5 +326,25 @@ pub async fn reschedule_future_work(tx: &mut Tx, now: Timestamp) -> Result<(), S
     for sql in STATEMENTS {
         tx.execute(sql, params![now, now + MAX_POSTPONEMENT]).await?;
     }
-    report_mails::reschedule_future_reports(tx, now).await
+    report_mails::reschedule_future_reports(tx, now).await?;
+
+    // While the clock is far behind, every verdict seems to be in the future.
+    if read_clock(tx).await?.is_some_and(|time| time > now + MAX_POSTPONEMENT) {
+        return Ok(());
+    }
+    restart_future_verdicts(tx, now).await
+}
+
+/// Makes the verdicts that start in the future start now. Otherwise, the history would say
+/// "unknown" from the moment that the clock jumped until the next change of verdict.
+async fn restart_future_verdicts(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const APPEND: &str = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+        SELECT organisation_id, monitor_id, $1, verdict FROM monitor_states WHERE since > $2
+        ON CONFLICT DO NOTHING";
+    const UPDATE: &str = "UPDATE monitor_states
+        SET since = $1, generation = generation + 1, unchanged_until = 0 WHERE since > $2";
+    for sql in [APPEND, UPDATE] {
+        tx.execute(sql, params![now, now + MAX_POSTPONEMENT]).await?;
+    }
+    Ok(())
 }

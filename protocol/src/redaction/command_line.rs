@@ -4,12 +4,25 @@ use super::MASK;
 use super::fields::names;
 
 /// Short options that take a password, each with the start of its program's or subcommand's name.
-const PASSWORD_OPTIONS: [(&str, &str); 3] =
-    [("sshpass", "-p"), ("redis-cli", "-a"), ("login", "-p")];
-/// Database clients that accept a password as `-pPASSWORD`.
-const MYSQL_CLIENTS: [&str; 2] = ["mysql", "mariadb"];
-/// The options of curl that take `user:password`.
-const CURL_USER_OPTIONS: [&str; 4] = ["-u", "-U", "--user", "--proxy-user"];
+const PASSWORD_OPTIONS: [(&str, &str); 8] = [
+    ("sshpass", "-p"),
+    ("redis-cli", "-a"),
+    ("login", "-p"),
+    ("mongo", "-p"),
+    ("sqlcmd", "-P"),
+    ("ldap", "-w"),
+    ("zip", "-P"),
+    ("unzip", "-P"),
+];
+/// Programs that accept a password as `-pPASSWORD`.
+const ATTACHED_PASSWORD_PROGRAMS: [&str; 3] = ["mysql", "mariadb", "7z"];
+/// Programs that take a user and a password in one word, each with the separator between them.
+const USER_SEPARATORS: [(&str, char); 4] =
+    [("curl", ':'), ("smbclient", '%'), ("lftp", ','), ("sqlplus", '/')];
+/// The words that such a word follows.
+const USER_OPTIONS: [&str; 5] = ["-u", "-U", "--user", "--proxy-user", "sqlplus"];
+/// The keywords that precede a quoted password in SQL's `WITH PASSWORD` and `IDENTIFIED BY`.
+const SQL_KEYWORDS: [&str; 2] = ["password", "by"];
 
 /// Redacts the arguments that contain a password. Other text is unchanged.
 pub(super) fn redact_command_line(line: &str) -> String {
@@ -19,8 +32,10 @@ pub(super) fn redact_command_line(line: &str) -> String {
             .iter()
             .any(|part| part.rsplit('/').next().is_some_and(|name| name.starts_with(program)))
     };
-    let is_curl = runs("curl");
-    let is_mysql = MYSQL_CLIENTS.into_iter().any(runs);
+    let user_separator = USER_SEPARATORS.into_iter().find(|(program, _)| runs(program));
+    let attaches_password = ATTACHED_PASSWORD_PROGRAMS.into_iter().any(runs);
+    let lowercase = line.to_ascii_lowercase();
+    let mentions_password = lowercase.contains("password") || lowercase.contains("identified");
     // Only the first `-p` belongs to sshpass. A later one is the port of ssh.
     let mut password_option = PASSWORD_OPTIONS.into_iter().find(|(program, _)| runs(program));
 
@@ -34,17 +49,26 @@ pub(super) fn redact_command_line(line: &str) -> String {
             None
         } else if follows_short_option || (is_secret_option(previous) && !word.starts_with('-')) {
             Some(0)
-        } else if previous.eq_ignore_ascii_case("password") && word.starts_with('\'') {
-            // As in SQL's `ALTER USER app WITH PASSWORD 'secret'`.
+        } else if word.starts_with('\'')
+            && SQL_KEYWORDS.iter().any(|keyword| previous.eq_ignore_ascii_case(keyword))
+            && mentions_password
+        {
             Some(0)
-        } else if is_curl && CURL_USER_OPTIONS.contains(&previous) {
-            word.find(':').map(|colon| colon + 1)
+        } else if let Some((_, separator)) = user_separator
+            && USER_OPTIONS.contains(&previous)
+        {
+            word.find(separator).map(|index| index + 1)
+        } else if attaches_password && word.trim_start_matches('\'').starts_with("-p") {
+            word.find('p').map(|index| index + 1).filter(|start| *start < word.len())
         } else {
-            (is_mysql && word.starts_with("-p") && word != "-p").then_some("-p".len())
+            None
         };
 
         match secret_start {
-            Some(start) => output.extend([&word[..start], MASK, &part[word.len()..]]),
+            Some(start) => {
+                let closing_quote = if word[..start].starts_with('\'') { "'" } else { "" };
+                output.extend([&word[..start], MASK, closing_quote, &part[word.len()..]]);
+            }
             None => output.push_str(part),
         }
         if !word.is_empty() {

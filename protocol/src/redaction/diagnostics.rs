@@ -64,6 +64,16 @@ const FAILURE_WORDS: &[&str] = &[
     "unavailable",
     "unreachable",
 ];
+/// The starts of messages that shells and clients print after the name of a secret.
+const PROGRAM_MESSAGES: &[&str] = &[
+    "No such file or directory",
+    "Permission denied",
+    "parameter not set",
+    "parameter null or not set",
+    "unbound variable",
+    "YES)",
+    "NO)",
+];
 /// Endings of the words that follow `token` or `Basic` in a sentence, as in `token validation`.
 const PROSE_ENDINGS: &[&str] =
     &["able", "ed", "endpoint", "exchange", "ing", "mismatch", "provider", "signature", "tion"];
@@ -114,6 +124,15 @@ pub(super) fn mentions_failure(text: &str) -> bool {
             || ["ECONN", "EHOST", "ENET", "ENOT", "ETIME"].iter().any(|code| word.starts_with(code))
             || is_exception(word)
     })
+}
+
+/// Returns `true` for a program's message, such as `mysqldump: access denied` after a prompt.
+pub(super) fn is_program_message(value: &str) -> bool {
+    if PROGRAM_MESSAGES.iter().any(|message| value.starts_with(message)) {
+        return true;
+    }
+    let Some((program, message)) = value.split_once(": ") else { return false };
+    is_plain_name(program) && mentions_failure(message)
 }
 
 fn is_exception(word: &str) -> bool {

@@ -3,6 +3,7 @@
 use super::command_line::redact_command_line;
 use super::fields::span::replace_spans;
 use super::fields::{keys, request};
+use super::response::redact_private_keys;
 use super::row::redactor_for_sample;
 use super::{MASK, redact_response};
 
@@ -27,6 +28,7 @@ const TOKEN_PREFIXES: [&str; 14] = [
 /// Redacts `log` like a response. Scripts also print their commands and requests, so passwords in
 /// arguments, well-known tokens and the keys in URLs are redacted too.
 pub fn redact_log(log: &str) -> String {
+    let log = &redact_private_keys(log);
     let log = match redactor_for_sample(log.as_bytes()) {
         Some(redactor) => redact_response(&redactor.redact(log, &[log.len()])),
         None => redact_response(log),
@@ -75,11 +77,29 @@ mod tests {
             "> Authorization: @\n@ was rejected",
             "+ curl 'https://a.test/v3/@/status?id=@&q=1'",
             r#"{"level":"error","token":"@","msg":"upload failed"}"#,
+            "cat: /run/secrets/db_password: No such file or directory",
+            "bash: line 3: DB_PASSWORD: unbound variable",
+            "Enter password: mysqldump: Got error: 1045: Access denied (using password: YES)",
             "FATAL: password authentication failed for user \"backup\"",
         ] {
             let fill = |value| template.replace('@', value).replace('\u{1}', "@");
             assert_eq!(redact_log(&fill("k4Jq81LmZx7Pw2Rt9Vy5")), fill(MASK));
             assert_eq!(redact_log(&fill(MASK)), fill(MASK));
+        }
+    }
+
+    #[test]
+    fn private_keys_are_masked_even_if_cut() {
+        let (begin, end) = ("-----BEGIN EC PRIVATE KEY-----", "-----END EC PRIVATE KEY-----");
+        let body = "MHcCAQEEIL/k4Jq81LmZx7Pw2Rt9Vy5+a\nQgAEbQ/8Zx==";
+        let certificate = "-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----";
+        for (log, expected) in [
+            (format!("+ cat a\n{begin}\n{body}\n{end}\ndenied"), "+ cat a\n***\ndenied"),
+            (format!("{body}\n{end}\ndenied"), "***\ndenied"),
+            (format!("+ head a\n{begin}\n{body}"), "+ head a\n***"),
+            (certificate.to_owned(), certificate),
+        ] {
+            assert_eq!(redact_log(&log), expected);
         }
     }
 
@@ -91,6 +111,11 @@ mod tests {
             ("+ /usr/bin/mysqldump -u root -p@ shop", "hunter2"),
             ("+ docker login -u me -p @ reg.test", "hunter2"),
             ("ALTER USER app WITH PASSWORD @\n", "'hunter2';"),
+            ("CREATE USER app IDENTIFIED BY @\n", "'hunter2';"),
+            ("+ mysqldump -u root '-p@' shop", "hunter2!"),
+            ("+ mongodump -u admin -p @ --db shop", "hunter2"),
+            ("+ smbclient -U bob%@ -c ls", "hunter2"),
+            ("+ sqlplus scott/@\n", "hunter2"),
             ("sshpass -p @ ssh -p 22 host", "hunter2"),
             ("using @, which expired", "hv_k4Jq81LmZx7Pw2Rt9Vy5"),
             ("+ pg_dump --no-password shop -p 5432 && mkdir -p npm_modules_cache", ""),

@@ -13,9 +13,12 @@ const JWT_PREFIX: &str = "eyJ";
 /// Minimum length at which a JWT, or a truncated prefix of one, is redacted.
 const MIN_JWT_BYTES: usize = 20;
 
-/// Replaces JWTs, and values with sensitive field names, with `***`.
+/// The end of the first and the last line of a private key in PEM format.
+const PRIVATE_KEY_LABEL_END: &str = "PRIVATE KEY-----";
+
+/// Replaces private keys, JWTs, and values with sensitive field names, with `***`.
 pub fn redact_response(body: &str) -> String {
-    let body = body.replace(MASK, MASK_SENTINEL);
+    let body = redact_private_keys(body).replace(MASK, MASK_SENTINEL);
     let mut secrets = find_secrets(&body);
 
     // In malformed JSON, the end of a secret array, object or unclosed string cannot be found, so
@@ -35,6 +38,28 @@ pub fn redact_response(body: &str) -> String {
 
     let output = redact_spans(&body, &secrets);
     redact_jwts(&output.replace(MASK_SENTINEL, MASK).replace(MARKER, MASK))
+}
+
+/// Replaces each private key in PEM format, including one whose start or end was cut off.
+pub(super) fn redact_private_keys(text: &str) -> String {
+    let is_key_char = |c: char| c.is_ascii_alphanumeric() || "+/=*\r\n".contains(c);
+    let mut output = String::new();
+    let mut rest = text;
+    while let Some((head, tail)) = rest.split_once(PRIVATE_KEY_LABEL_END) {
+        let (before, label) = head.rsplit_once("-----").unwrap_or((head, ""));
+        if label.starts_with("BEGIN") {
+            output.push_str(before);
+            rest = match tail.split_once(PRIVATE_KEY_LABEL_END) {
+                Some((_key, after)) => after,
+                None => tail.trim_start_matches(is_key_char),
+            };
+        } else {
+            output.push_str(before.trim_end_matches(is_key_char));
+            rest = tail;
+        }
+        output.push_str(MASK);
+    }
+    output + rest
 }
 
 pub(super) fn redact_jwts(text: &str) -> String {

@@ -129,12 +129,14 @@ fn secret_parts(body: &str, candidate: &Span) -> Vec<Span> {
     let name = through_name.rsplit(name_delimiters).next().unwrap_or_default();
     let separator = &preceding_text[through_name.len()..];
     let mut value = &body[candidate.range.clone()];
+    let rest_of_line = body[candidate.range.start..].lines().next().unwrap_or_default();
 
     if candidate.json && value.starts_with(['{', '[']) {
         return container_secrets(name, value);
     }
     if (candidate.json && name == "key" && is_check_name(body, &candidate.range))
         || (separator == " " && diagnostics::is_prose_word(value))
+        || (separator == ": " && diagnostics::is_program_message(rest_of_line))
     {
         return Vec::new();
     }

@@ -46,8 +46,8 @@ class AuditLog(FleetCase):
             ("db", page | {"parts": [{"name": "Data", "monitors": ["db"]}]}),
         ]:
             body = {"source": "shop", "resources": [{"name": "shop", **fields}]}
-            response = self.api.call("POST", "apply", body)
-            self.assertIn(f"{name} was renamed to new-{name}", str(response))
+            with self.assertRaisesRegex(HarnessError, f"{name} was renamed to new-{name}"):
+                self.api.call("POST", "apply", body)
 
         self.api.call("DELETE", "monitors/new-db")
         with self.assertRaisesRegex(HarnessError, 'a monitor that does not exist"'):

@@ -1,6 +1,8 @@
 """Tests that history and monitors' times survive a wrong clock on the control plane."""
 
+import sqlite3
 import time
+from contextlib import closing
 from pathlib import Path
 
 from harness.clock import parse_timestamp, wait_for
@@ -57,3 +59,24 @@ class ClockChanges(FleetCase):
         self.api.log_in()
         remaining_ids = {entry["id"] for entry in self.api.items("audit-log")}
         self.assertLessEqual({entry["id"] for entry in entries}, remaining_ids)
+
+    def test_uptime_history_recovers_from_a_clock_years_ahead(self) -> None:
+        self.start_control_plane()
+        self.installation.connect_agent("east")
+        self.create_monitor("shop")
+        self.wait_for_current_verdict("up", 0)
+        self.control_plane.shut_down()
+        # These are the rows that a running monitor leaves behind while the clock is wrong.
+        now, future = int(time.time() * 1000), int((time.time() + 730 * 86_400) * 1000)
+        with closing(sqlite3.connect(self.directory / "control-plane.db")) as database, database:
+            insert = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict) SELECT organisation_id, monitor_id, ?, ? FROM monitor_states"
+            database.executemany(insert, [(now, "unknown"), (future, "up")])
+            database.execute("UPDATE monitor_states SET since = ?", [future])
+        self.control_plane.start_and_wait()
+
+        def is_up_in_history() -> bool:
+            with closing(sqlite3.connect(self.directory / "control-plane.db")) as database:
+                query = "SELECT verdict FROM verdicts WHERE since < ? ORDER BY since DESC"
+                return database.execute(query, [future]).fetchone() == ("up",)
+
+        wait_for("a current entry in the history", is_up_in_history, 150)

@@ -61,11 +61,26 @@ class DefaultBackups(FleetCase):
     def test_lost_database_is_restored_with_the_keys_on_its_host(self) -> None:
         self.start_control_plane()
         wait_for("a backup", self.list_backups)
+        monitor_id = self.create_monitor("job", kind="heartbeat", target="job", timeout=None)
+        wait_for("a backup of the first monitor", lambda: len(self.list_backups()) == 2)
         with self.installation.control_plane_stopped(kill=False):
             for file in self.directory.glob("control-plane.db*"):
                 file.unlink()
             self.control_plane.run("restore", self.list_backups()[-1])
         self.api.log_in()
+        self.assertEqual([monitor["id"] for monitor in self.api.items("monitors")], [monitor_id])
+
+    def test_restore_keeps_a_rotated_signing_secret(self) -> None:
+        self.start_control_plane()
+        self.control_plane.run("backup", self.directory / "manual")
+        self.api.call("POST", "channels/hook/rotate-secret")
+        public_key = self.api.call("GET", "channels/hook")["public_key"]
+        with self.installation.control_plane_stopped(kill=False):
+            self.control_plane.run("restore", "--replace", self.directory / "manual")
+        self.api.log_in()
+        self.assertEqual(self.api.call("GET", "channels/hook")["public_key"], public_key)
+        self.api.call("POST", "channels/hook/test")
+        self.assertEqual(len(self.notifications), 1)
 
     def test_drill_sends_nothing(self) -> None:
         self.start_control_plane()
@@ -105,7 +120,7 @@ class DefaultBackups(FleetCase):
         self.api.call("POST", "apply", {"source": "test", "resources": resources})
 
         def edit() -> None:
-            body = {"select": {"labels": {"a": "b"}}, "change": {"interval": "5m"}}
+            body = {"select": {"labels": {"a": "b"}}, "change": {"interval": "5m", "labels": {"c": "d"}}}
             with suppress(OSError):
                 self.api.call("PATCH", "monitors", body)
 
@@ -120,4 +135,8 @@ class DefaultBackups(FleetCase):
         with self.installation.control_plane_stopped(kill=True):
             client.join()
             self.assertLess(count_changed(), len(resources))
+        self.api.log_in()
+        self.api.call("PATCH", "monitors/m499", {"interval": "8m"})
+        wait_for("the last monitor", lambda: "c" in self.api.call("GET", "monitors/m499")["labels"])
         wait_for("the remaining monitors", lambda: count_changed() == len(resources))
+        self.assertEqual(self.api.call("GET", "monitors/m499")["interval"], "8m")

@@ -197,6 +197,27 @@ class Files(FleetCase):
         self.apply("moved/a1.json")
         self.assertEqual(self.monitor_names(), ["a1", "a2", "b1"])
 
+    def test_prune_spares_a_file_that_moved_to_another_job(self) -> None:
+        self.start_control_plane()
+        for path in ("a/a1.json", "a/a2.json", "b/b1.json"):
+            self.write_monitor(path)
+        self.apply("a")
+        self.apply("b")
+        (self.repository / "a/a2.json").rename(self.repository / "b/a2.json")
+        self.apply("a")
+        self.assertEqual(self.monitor_names(), ["a1", "a2", "b1"])
+
+    def test_prune_spares_other_directories_without_git(self) -> None:
+        self.start_control_plane()
+        for path in ("a/a1.json", "a/a2.json", "b/b1.json", "../generated.json"):
+            self.write_monitor(path)
+        self.apply("a")
+        self.apply("b", "-f", "../generated.json")
+        (self.repository / ".git").rmdir()
+        (self.repository / "a/a2.json").unlink()
+        self.apply("a", "--source", "repository")
+        self.assertEqual(self.monitor_names(), ["a1", "b1", "generated"])
+
     def test_diff_needs_the_variables_in_names(self) -> None:
         self.start_control_plane()
         monitor = {"kind": "Monitor", "name": "${ENV}-www", "target": f"http://{UNUSED_ADDRESS}/"}

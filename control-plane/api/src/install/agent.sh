@@ -74,7 +74,7 @@ save_proxy_settings() {
 enrol() {
     output=$(printf '%s\n' "$token" | agent enroll - 2>&1) && return
     case $output in
-        *TOKEN_EXPIRED*) fail "The enrolment token has expired, so nothing was installed. Generate a new install command." ;;
+        *TOKEN_EXPIRED*) fail "The enrolment token has expired or was revoked, so nothing was installed. Generate a new install command." ;;
         *TOKEN_USED*) fail "The enrolment token has already been used, so nothing was installed. Generate a new install command." ;;
         *TOKEN_UNKNOWN*) fail "The enrolment token was deleted, so nothing was installed. Generate a new install command." ;;
         *) fail "Nothing was installed, because enrolment failed: ${output##*error: }" ;;

@@ -140,7 +140,7 @@ impl Writable for ReportSchedule {
     fn kept_by_put(&self, body: &serde_json::Value) -> &'static [&'static str] {
         // Without either selector, the recipients would get a report of every monitor.
         let has_selector = !body["monitors"].is_null() || !body["labels"].is_null();
-        if has_selector { &[] } else { &["monitors", "labels"] }
+        if has_selector { &["public"] } else { &["public", "monitors", "labels"] }
     }
 
     async fn store(

@@ -280,7 +280,7 @@ async fn channel_templates_can_be_previewed_saved_and_reset() {
     let patch = async |body| app.request(Method::PATCH, &path, &owner, body).await;
     let invalid_template = json!({ "templates": { "title": "{{monitor}}" } });
     patch(invalid_template).await.assert_status(422).assert_field_error("templates.title");
-    let updated_channel = patch(json!({ "templates": {} })).await.assert_status(200).json();
+    let updated_channel = patch(json!({ "templates": null })).await.assert_status(200).json();
     assert_eq!(updated_channel["templates"], json!({}));
 }
 

@@ -137,8 +137,7 @@ async fn status_page_password_is_kept_until_explicitly_removed() {
         let (editor, path) = create_protected_page(store).await;
         let app = &editor.app;
         let cookie = unlock_page(&editor.app).await;
-        let mut page_json =
-            editor.patch(&path, json!({ "title": "Other", "password": null })).await;
+        let mut page_json = editor.patch(&path, json!({ "title": "Other" })).await;
         assert_eq!(editor.patch(&path, page_json.clone()).await, page_json);
         let mut file = page_definition();
         file["kind"] = json!("StatusPage");

@@ -145,14 +145,15 @@ async fn renaming_monitor_in_config_file_preserves_its_id() {
 }
 
 #[tokio::test]
-async fn prune_warns_about_resources_from_other_directory() {
+async fn prune_spares_resources_from_other_directory() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         apply(&fixture, "git", json!([monitor("a", "")]), json!({ "paths": ["teams/a"] })).await;
-        for (path, expect_warning) in [("teams/b", true), ("teams", false), (".", false)] {
+        for (path, is_spared) in [("teams/b", true), ("teams", false), (".", false)] {
             let options = json!({ "paths": [path], "prune": true, "dry_run": true });
             let result = apply(&fixture, "git", json!([monitor("b", "")]), options).await;
-            assert_eq!(result["items"][1]["warnings"].is_array(), expect_warning, "{path}");
+            assert_eq!(result["items"][1].is_null(), is_spared, "{path}");
+            assert_eq!(result["unread_paths"] == json!(["teams/a"]), is_spared, "{path}");
         }
     })
     .await;

@@ -70,7 +70,7 @@ async fn route_can_be_created_updated_and_deleted() {
             no_op_response.headers["etag"], "\"2\"",
             "what changes nothing makes no revision"
         );
-        assert_eq!(no_op_response.json()["match"]["scope"], json!([]), "the match as a whole");
+        assert_eq!(no_op_response.json()["match"]["scope"], json!(["local"]), "the match is merged");
         assert_eq!(no_op_response.json()["channels"], json!(["on-call"]));
         let replacement = json!({ "name": "far", "match": { "labels": { "team": "*" } },
             "channels": ["on-call"] });

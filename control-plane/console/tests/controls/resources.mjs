@@ -55,11 +55,13 @@ export default {
   SecretChange: { in: ["secrets/draft.ts"] },
   RefreshRequest: { reason: "A browser has its refresh token in a cookie." },
   Replay: { reason: "The console resends one dead letter, or all." },
+  DefinedResource: { reason: "An import never deletes." },
   Wanted: {
     without: {
       prune: "An import never deletes.",
       paths: "Only pruning uses them.",
       removed_paths: "Only pruning uses them.",
+      defined_elsewhere: "Only pruning uses them.",
       repository: "An upload has none.",
       adopt: "The user selects which existing resources an import overwrites.",
       return_resources: "An import only shows the changes.",

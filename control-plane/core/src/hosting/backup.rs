@@ -6,6 +6,8 @@ const FIRST_RETRY_DELAY: TimeDelta = TimeDelta::from_mins(1);
 const MAX_RETRY_DELAY: TimeDelta = TimeDelta::from_hours(1);
 const MIN_GRACE: TimeDelta = TimeDelta::from_mins(1);
 const MAX_GRACE: TimeDelta = TimeDelta::from_hours(2);
+/// How long an installation counts as new.
+const SETUP_PERIOD: TimeDelta = TimeDelta::from_days(1);
 /// Free space that is enough for a small database on a disk of any size.
 const AMPLE_RESERVE_BYTES: u64 = 1 << 30;
 
@@ -21,12 +23,28 @@ impl BackupSchedule {
     /// Returns the time until the next backup, which is zero if one is due. A backup dated in the
     /// future doesn't count, because a wrong clock must not suspend backups.
     pub fn due_in(&self, latest: Option<Timestamp>, now: Timestamp) -> TimeDelta {
-        let slot = (now - self.time_of_day).floor(self.interval) + self.time_of_day;
+        let slot = self.slot_start(now);
         if latest.is_some_and(|latest| (slot..=now).contains(&latest)) {
             slot + self.interval - now
         } else {
             TimeDelta::ZERO
         }
+    }
+
+    fn slot_start(&self, time: Timestamp) -> Timestamp {
+        (time - self.time_of_day).floor(self.interval) + self.time_of_day
+    }
+
+    /// Returns the indices of the backups to delete, given their sorted `times`. Extra backups go
+    /// first, so that a series of key rotations doesn't replace those of a whole week.
+    pub fn obsolete(&self, times: &[Timestamp], keep: usize) -> Vec<usize> {
+        let is_extra = |index: usize| {
+            index > 0 && self.slot_start(times[index - 1]) == self.slot_start(times[index])
+        };
+        let mut older = Vec::from_iter(0..times.len().saturating_sub(1));
+        older.sort_by_key(|index| !is_extra(*index));
+        older.truncate(times.len().saturating_sub(keep));
+        older
     }
 
     /// Returns how long a backup may take before it is overdue.
@@ -39,6 +57,12 @@ impl BackupSchedule {
         let factor = 2_i64.saturating_pow(failures.saturating_sub(1));
         FIRST_RETRY_DELAY.saturating_mul(factor).min(MAX_RETRY_DELAY).min(self.interval)
     }
+}
+
+/// Returns `true` if a new installation needs an extra backup, because its latest one lacks at
+/// least half of its monitors. Later on, extra backups could displace those of earlier days.
+pub fn has_outgrown_backup(age: TimeDelta, monitors: i64, missing_monitors: i64) -> bool {
+    age < SETUP_PERIOD && missing_monitors > 0 && 2 * missing_monitors >= monitors
 }
 
 /// Returns the space that a scheduled backup must leave free on the database's disk: room for the
@@ -56,6 +80,22 @@ mod tests {
 
     fn hour(hours: i64) -> Timestamp {
         Timestamp::UNIX_EPOCH + TimeDelta::from_hours(hours)
+    }
+
+    #[test]
+    fn extra_backups_are_deleted_before_daily_ones() {
+        assert_eq!(NIGHTLY.obsolete(&[3, 27, 51].map(hour), 2), [0]);
+        assert_eq!(NIGHTLY.obsolete(&[3, 27, 28, 29].map(hour), 3), [2]);
+        assert_eq!(NIGHTLY.obsolete(&[3, 27, 28, 29].map(hour), 1), [2, 0, 1]);
+        assert_eq!(NIGHTLY.obsolete(&[3, 4, 5].map(hour), 7), [0; 0]);
+    }
+
+    #[test]
+    fn only_a_new_installation_outgrows_its_backup() {
+        let hours = TimeDelta::from_hours;
+        assert!(has_outgrown_backup(hours(1), 1, 1) && has_outgrown_backup(hours(23), 8, 4));
+        assert!(!has_outgrown_backup(hours(1), 0, 0) && !has_outgrown_backup(hours(1), 8, 3));
+        assert!(!has_outgrown_backup(hours(24), 8, 8));
     }
 
     #[test]

@@ -7,7 +7,7 @@ mod restore;
 mod retention_clock;
 pub mod revocations;
 
-pub use backup::{BackupSchedule, database_reserve_bytes};
+pub use backup::{BackupSchedule, database_reserve_bytes, has_outgrown_backup};
 pub use certificate::{CertificateStatus, OrderFailure, Renewal, RenewalInfo, Validity};
 pub use restore::next_revision;
 pub use retention_clock::advance_retention_clock;

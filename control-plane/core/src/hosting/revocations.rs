@@ -3,7 +3,7 @@
 //! Access is only ever reduced, because the restore may be meant to undo an intruder's changes. The
 //! one exception keeps an organisation from losing its last owner.
 
-use crate::ids::{ApiTokenId, MonitorId, StatusPageId, UserId};
+use crate::ids::{ApiTokenId, ChannelId, MonitorId, StatusPageId, UserId};
 use crate::people::Role;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,6 +19,8 @@ pub struct Credentials {
     /// Keyed by agent ID.
     pub agents: BTreeMap<String, AgentAccess>,
     pub ping_keys: BTreeMap<MonitorId, HashedSecret>,
+    /// The public keys of webhooks, which change together with their signing secrets.
+    pub signing_keys: BTreeMap<ChannelId, HashedSecret>,
     pub page_passwords: BTreeMap<StatusPageId, HashedSecret>,
     pub page_audiences: BTreeMap<StatusPageId, PageAudience>,
 }
@@ -94,6 +96,7 @@ pub enum Revocation {
     RevokeAgent(String),
     ReplaceAgentKey(String),
     ReplacePingKey(MonitorId),
+    ReplaceSigningKeys(ChannelId),
     ReplacePagePassword(StatusPageId),
     RestrictPage(StatusPageId, PageAudience),
 }
@@ -130,6 +133,8 @@ impl Previous {
         }
         let ping_keys = replaced(&restored.ping_keys, &previous.ping_keys);
         changes.extend(ping_keys.map(Revocation::ReplacePingKey));
+        let signing_keys = replaced(&restored.signing_keys, &previous.signing_keys);
+        changes.extend(signing_keys.map(Revocation::ReplaceSigningKeys));
         let page_passwords = replaced(&restored.page_passwords, &previous.page_passwords);
         changes.extend(page_passwords.map(Revocation::ReplacePagePassword));
         for (&id, audience) in &restored.page_audiences {

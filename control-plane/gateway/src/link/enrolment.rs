@@ -113,7 +113,10 @@ fn rejection_for_token(
         return Some(refusal::fatal(RefusalCode::TokenUsed, message));
     }
     if token.expires_at <= now {
-        return Some(refusal::fatal(RefusalCode::TokenExpired, "enrolment token has expired"));
+        return Some(refusal::fatal(
+            RefusalCode::TokenExpired,
+            "enrolment token has expired or was revoked",
+        ));
     }
 
     let conflicting_agent = existing_agent.filter(|agent| {

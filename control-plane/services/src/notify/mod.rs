@@ -51,11 +51,9 @@ pub use http::{FetchError, fetch, fetch_with};
 pub use reminders::refresh_expiring_alerts;
 pub use report_email::ReportEmail;
 pub use response::load_response_excerpt;
-pub use secret::signing_secret_context;
 pub use secret::{SecretError, SigningSecret};
 pub use sender::{NotifyError, SendProgress, Senders};
 pub use signing::rotate_signing_keys;
-pub use signing::{previous_keys_context, private_key_context};
 pub use subscribers::{
     PendingSubscription, SubscribeError, UnsubscribeTicket, send_confirmation_request,
 };

@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_base::keys::{DecryptError, Keys};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
+use hyperverge_control_store::channel_secrets::signing_secret_context;
 use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};
 
@@ -54,11 +55,6 @@ impl SigningSecret {
         let context = signing_secret_context(channel.organisation_id, channel.id);
         Ok(Self(keys.decrypt(context.as_bytes(), ciphertext)?))
     }
-}
-
-/// Returns the encryption context that binds a signing secret to its channel.
-pub fn signing_secret_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
-    format!("channel/{organisation_id}/{channel_id}")
 }
 
 impl std::fmt::Debug for SigningSecret {

@@ -4,13 +4,15 @@
 //! The `v1` scheme uses a secret shared with the receiver. The `v1a` scheme uses a private key that
 //! the receiver doesn't hold, so anyone with the public key can verify its signatures.
 
-use super::secret::{SecretError, SigningSecret, signing_secret_context};
+use super::secret::{SecretError, SigningSecret};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_base::keys::Keys;
-use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_store::channel_secrets::{
+    previous_keys_context, private_key_context, signing_secret_context,
+};
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::damage;
 use hyperverge_protocol::wire::WebhookKeys;
@@ -101,16 +103,6 @@ fn decrypt_current_keys(keys: &Keys, channel: &Channel) -> Result<KeySet, Secret
         secret: decrypt(signing_secret_context(organisation, id), encrypted_secret)?,
         signer: signer.and_then(|seed| seed.try_into().ok()),
     })
-}
-
-/// Returns the encryption context that binds a private key to its channel.
-pub fn private_key_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
-    format!("channel-signer/{organisation_id}/{channel_id}")
-}
-
-/// Returns the encryption context that binds the previous signing keys to their channel.
-pub fn previous_keys_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
-    format!("channel-previous/{organisation_id}/{channel_id}")
 }
 
 impl std::fmt::Debug for SigningKeys {

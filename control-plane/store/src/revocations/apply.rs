@@ -2,6 +2,7 @@
 
 use crate::agents::{self, AgentState};
 use crate::audit::{self, AuditEvent, Author, Diff};
+use crate::channel_secrets::{previous_keys_context, private_key_context, signing_secret_context};
 use crate::identities::{self, refresh_token_encryption_context};
 use crate::teams::{self, UserTeams};
 use crate::users::{self, User};
@@ -10,7 +11,9 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::hosting::revocations::{
     Credentials, PageAudience, Revocation, TokenAccess, UserAccess,
 };
-use hyperverge_control_core::ids::{ApiTokenId, MonitorId, OrganisationId, StatusPageId, UserId};
+use hyperverge_control_core::ids::{
+    ApiTokenId, ChannelId, MonitorId, OrganisationId, StatusPageId, UserId,
+};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::people::teams::Grant;
 use hyperverge_control_core::time::Timestamp;
@@ -86,6 +89,14 @@ impl CarryOver<'_> {
                     "kept the latest ping URL of",
                     ("monitor", id.to_string(), ping_keys[id].name.clone()),
                 )
+            }
+            Revocation::ReplaceSigningKeys(id) => {
+                let action = if self.copy_signing_keys(*id).await? {
+                    "kept the latest signing secret of"
+                } else {
+                    "could not keep the latest signing secret of"
+                };
+                (action, ("channel", id.to_string(), credentials.signing_keys[id].name.clone()))
             }
             Revocation::ReplacePagePassword(id) => {
                 self.copy_page_password(*id).await?;
@@ -212,6 +223,31 @@ impl CarryOver<'_> {
         let sealed_key = self.reencrypt(&context, row.get("sealed_key")?);
         let values = params![self.organisation, id, row.get::<String>("key_hash")?, sealed_key];
         self.restored.execute(UPDATE, values).await.map(drop)
+    }
+
+    /// Returns `false` if the previous database's wrapping key is lost.
+    async fn copy_signing_keys(&mut self, id: ChannelId) -> Result<bool, StoreError> {
+        const SELECT: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
+        const UPDATE: &str = "UPDATE channels SET sealed_secret = $3, sealed_signer = $4,
+                sealed_previous = $5, public_key = $6, previous_until = $7
+            WHERE organisation_id = $1 AND id = $2";
+
+        let organisation = self.organisation;
+        let row = fetch_one(self.previous, SELECT, params![organisation, id]).await?;
+        let secret_context = signing_secret_context(organisation, id);
+        let Some(secret) = self.reencrypt(&secret_context, row.get("sealed_secret")?) else {
+            return Ok(false);
+        };
+        let values = params![
+            organisation,
+            id,
+            secret,
+            self.reencrypt(&private_key_context(organisation, id), row.get("sealed_signer")?),
+            self.reencrypt(&previous_keys_context(organisation, id), row.get("sealed_previous")?),
+            row.get::<Option<String>>("public_key")?,
+            row.get::<Option<Timestamp>>("previous_until")?,
+        ];
+        Ok(self.restored.execute(UPDATE, values).await? == 1)
     }
 
     async fn restrict_page(

@@ -49,6 +49,8 @@ pub async fn load_credentials(
     const PING_KEYS: &str = "SELECT m.id, m.name, h.key_hash AS hash FROM heartbeats h
         JOIN monitors m ON m.organisation_id = h.organisation_id AND m.id = h.monitor_id
         WHERE h.organisation_id = $1";
+    const SIGNING_KEYS: &str =
+        "SELECT id, name, public_key AS hash FROM channels WHERE organisation_id = $1";
     const PAGE_PASSWORDS: &str =
         "SELECT id, name, password AS hash FROM status_pages WHERE organisation_id = $1";
 
@@ -83,6 +85,7 @@ pub async fn load_credentials(
         api_tokens: load_by_id(tx, API_TOKENS, organisation, read_token).await?,
         agents: load_by_id(tx, AGENTS, organisation, read_agent).await?,
         ping_keys: load_by_id(tx, PING_KEYS, organisation, read_secret).await?,
+        signing_keys: load_by_id(tx, SIGNING_KEYS, organisation, read_secret).await?,
         page_passwords: load_by_id(tx, PAGE_PASSWORDS, organisation, read_secret).await?,
         page_audiences: load_by_id(tx, PAGE_AUDIENCES, organisation, read_audience).await?,
     })

@@ -82,8 +82,10 @@ fn page_hosts_allowlist_restricts_custom_domains() {
     let create_response = other_owner.post(PAGES_PATH, &disallowed_page);
     disallowed_page["kind"] = json!("StatusPage");
     disallowed_page["name"] = json!("taken");
-    let apply_response = other_owner
-        .post("/api/v1/apply", &json!({ "source": "a", "resources": [disallowed_page] }));
+    let apply_response = other_owner.post(
+        "/api/v1/apply",
+        &json!({ "source": "a", "adopt": true, "resources": [disallowed_page] }),
+    );
     for response in [create_response, apply_response] {
         assert!(response.body.contains("must be in `[server] page_hosts`"), "{response:?}");
     }

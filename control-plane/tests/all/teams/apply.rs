@@ -15,7 +15,7 @@ fn files(team: &str, monitors: std::ops::Range<u32>) -> Value {
     resources.extend(monitors.map(|number| {
         body("monitors", team, json!({ "kind": "Monitor", "name": format!("{team}-{number}") }))
     }));
-    json!({ "source": team, "prune": true, "take_over": true, "resources": resources })
+    json!({ "source": team, "prune": true, "take_over": true, "adopt": true, "resources": resources })
 }
 
 async fn names(teams: &Teams, collection: &str, team: &str) -> Vec<String> {

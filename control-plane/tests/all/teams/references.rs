@@ -30,7 +30,10 @@ async fn resources_cannot_be_taken_given_away_or_widened() {
                 json!({ "select": { "ids": [own["id"], original["id"]] },
                 "change": { "enabled": false } }),
             ),
-            ("PATCH /routes/search", json!({ "match": { "severity": ["critical"] } })),
+            (
+                "PATCH /routes/search",
+                json!({ "match": { "labels": null, "severity": ["critical"] } }),
+            ),
             ("PATCH /routes/search", json!({ "match": { "labels": { "team": "*" } } })),
             ("PATCH /channels/search", json!({ "default": true })),
             ("PATCH /channels/search", json!({ "team": null })),

@@ -10,7 +10,7 @@ use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, sources};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use uuid::Uuid;
 
@@ -77,11 +77,22 @@ pub(super) async fn prune(
         managed.into_iter().partition(|entry| applied_resources.contains(&(entry.kind, entry.id)));
     let earlier_requests = BTreeSet::from_iter(applied.into_iter().map(|entry| entry.paths));
 
+    let other_paths = BTreeMap::from_iter(options.defined_elsewhere.iter().filter_map(|other| {
+        Some(((other.kind.parse::<ResourceKind>().ok()?, other.name.as_str()), &other.path))
+    }));
+
     let mut queue = VecDeque::new();
     for Managed { kind, id, paths } in missing {
         let unread = unread_paths(&paths, options, earlier_requests.contains(&paths));
         if !unread.is_empty() {
             response.unread_paths.extend(unread.into_iter().cloned());
+            continue;
+        }
+        if let Some(names) = kind.info().names.filter(|_| !other_paths.is_empty())
+            && let Some(name) = names.find_name(ctx.tx, organisation, id).await?
+            && let Some(path) = other_paths.get(&(kind, name.as_str()))
+        {
+            response.unread_paths.extend([(*path).clone()]);
             continue;
         }
         match kind.authorise(ctx, id).await {
@@ -175,8 +186,9 @@ fn unread_paths<'a>(
         return Vec::new();
     }
     let was_read = |path: &String| {
-        options.paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix))
-            || (is_same_job && options.removed_paths.contains(path))
+        let is_inside =
+            |dir: &String| (dir == "." && path != "-") || Path::new(path).starts_with(dir);
+        options.paths.iter().any(is_inside) || (is_same_job && options.removed_paths.contains(path))
     };
     stored_paths.iter().filter(|path| !was_read(path)).collect()
 }

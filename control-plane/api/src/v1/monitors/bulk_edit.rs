@@ -16,10 +16,11 @@ use hyperverge_api_types::Monitor;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::audit::Diff;
 use hyperverge_control_store::bulk_edits::{self, Progress};
-use hyperverge_control_store::{BulkWrites, StoreError, Tx};
+use hyperverge_control_store::{BulkWrites, StoreError, Tx, monitor_revisions};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -28,6 +29,9 @@ use std::sync::Arc;
 use tracing::{error, info, warn};
 use utoipa::ToSchema;
 use uuid::Uuid;
+
+/// How many revisions of a monitor are searched for the one at the start of a bulk edit.
+const MAX_NEWER_EDITS: i64 = 100;
 
 /// The result of a bulk update.
 #[derive(Default, Serialize, ToSchema)]
@@ -59,6 +63,8 @@ pub(super) struct BulkEdit {
     /// Each monitor and the index of its change. They are sorted by ID, so that concurrent edits take
     /// their locks in the same order.
     pub(super) monitors: Vec<(MonitorId, usize)>,
+    /// When the edit was stored. Fields that are edited after this keep their newer values.
+    pub(super) started_at: Option<Timestamp>,
 }
 
 /// The outcome of the batches so far.
@@ -79,7 +85,7 @@ impl BulkEdit {
     }
 
     /// Makes the edit, and waits for its end.
-    pub(super) async fn start(self, api: Api) -> Result<BulkUpdateResponse, Problem> {
+    pub(super) async fn start(mut self, api: Api) -> Result<BulkUpdateResponse, Problem> {
         // One batch is atomic by itself.
         if self.monitors.len() <= BULK_UPDATE_BATCH_SIZE {
             let mut report = Report::default();
@@ -97,16 +103,17 @@ impl BulkEdit {
     }
 
     /// Stores the edit, once the organisation's previous one has finished.
-    async fn store(&self, api: &Api) -> Result<Progress, Problem> {
+    async fn store(&mut self, api: &Api) -> Result<Progress, Problem> {
         let organisation_id = self.caller.organisation;
         let progress = Progress { organisation_id, id: clock::new_id(), done: 0 };
         let context = bulk_edits::encryption_context(organisation_id, progress.id);
-        let json = serde_json::to_vec(self).map_err(Problem::internal)?;
-        let sealed = api.shared.keys.encrypt(context.as_bytes(), &json);
 
-        let started_at = clock::monotonic();
-        while started_at.elapsed() < BULK_UPDATE_QUEUE_TIMEOUT {
+        let queued_at = clock::monotonic();
+        while queued_at.elapsed() < BULK_UPDATE_QUEUE_TIMEOUT {
             let mut tx = api.shared.store.begin().await?;
+            self.started_at = Some(tx.now().await?);
+            let json = serde_json::to_vec(self).map_err(Problem::internal)?;
+            let sealed = api.shared.keys.encrypt(context.as_bytes(), &json);
             if bulk_edits::insert(&mut tx, progress, &sealed).await? {
                 tx.commit().await?;
                 return Ok(progress);
@@ -180,7 +187,11 @@ impl BulkEdit {
             };
 
             let name = monitor.row.spec.name.clone();
-            match patch_one(&mut ctx, monitor, self.changes[*change].clone()).await {
+            let mut patch = self.changes[*change].clone();
+            for path in self.newer_changes(ctx.tx, &monitor).await?.keys() {
+                remove_path(&mut patch, path);
+            }
+            match patch_one(&mut ctx, monitor, patch).await {
                 Ok(saved) => response.changed += u32::from(saved.is_changed),
                 // A denied change has already been written, so the batch must roll back.
                 Err(problem) if self.caller.is_team_editor && problem.is_forbidden() => {
@@ -193,6 +204,33 @@ impl BulkEdit {
             }
         }
         Ok(())
+    }
+
+    /// Returns the changes that others have made to a monitor since this edit started.
+    async fn newer_changes(
+        &self,
+        tx: &mut Tx,
+        Loaded { row, .. }: &Loaded<Monitor>,
+    ) -> Result<Diff, StoreError> {
+        let Some(started_at) = self.started_at.filter(|time| *time < row.updated_at) else {
+            return Ok(Diff::default());
+        };
+        let organisation = self.caller.organisation;
+        let revisions =
+            monitor_revisions::list_page(tx, organisation, row.id, row.revision, MAX_NEWER_EDITS)
+                .await?;
+        let original = revisions.iter().find(|revision| revision.created_at <= started_at);
+        Ok(original.map_or_else(Diff::default, |original| Diff::between(&original.spec, &row.spec)))
+    }
+}
+
+/// Removes a field such as `labels.team` from a patch. The last name may itself contain dots.
+fn remove_path(patch: &mut Map<String, Value>, path: &str) {
+    if patch.remove(path).is_none()
+        && let Some((name, rest)) = path.split_once('.')
+        && let Some(Value::Object(fields)) = patch.get_mut(name)
+    {
+        remove_path(fields, rest);
     }
 }
 

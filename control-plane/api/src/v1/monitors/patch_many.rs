@@ -79,7 +79,7 @@ pub(super) async fn patch_many(
         ));
     }
 
-    let edit = BulkEdit { caller, changes, monitors: Vec::from_iter(monitors) };
+    let edit = BulkEdit { caller, changes, monitors: Vec::from_iter(monitors), started_at: None };
     if dry_run {
         return edit.dry_run(&api).await.map(Json);
     }

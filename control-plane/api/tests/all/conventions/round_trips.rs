@@ -38,19 +38,17 @@ async fn writing_back_redacted_response_changes_nothing() {
 }
 
 #[tokio::test]
-async fn null_removes_page_password_only_in_merge_patch() {
+async fn only_null_removes_page_password() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;
         let page = json!({ "name": "acme", "title": "Acme", "password": "sample-credential" });
         let path = client.create("/status-pages", &page).await;
-        let merge_path = format!("{path}?merge=true");
 
         client.put(&path, &json!({ "name": "acme", "title": "Replaced" })).expect(200).await;
-        client.patch(&merge_path, &json!({ "title": "Merged" })).expect(200).await;
-        client.patch(&path, &json!({ "password": null })).expect(200).await;
+        client.patch(&path, &json!({ "title": "Merged" })).expect(200).await;
         assert_eq!(client.read(&path).await["password"], "__redacted__");
 
-        client.patch(&merge_path, &json!({ "password": null })).expect(200).await;
+        client.patch(&path, &json!({ "password": null })).expect(200).await;
         assert_eq!(client.read(&path).await["password"], Value::Null);
     })
     .await;
@@ -103,7 +101,8 @@ async fn custom_channel_body_can_be_merged_or_null() {
         let stored = client.patch(&path, &json!({ "config": merged })).expect(200).await.json();
         assert_eq!(stored["revision"], 2);
 
-        client.patch(&path, &json!({ "config": config(Value::Null) })).expect(200).await;
+        let null_body = json!({ "name": "chat", "kind": "custom", "config": config(Value::Null) });
+        client.put(&path, &null_body).expect(200).await;
     })
     .await;
 }
