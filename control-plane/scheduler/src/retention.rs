@@ -11,8 +11,8 @@ use hyperverge_control_core::hosting::advance_retention_clock;
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::StoreError;
 use hyperverge_control_store::retention::{self, RetentionPeriod};
+use hyperverge_control_store::{StoreError, clock_repair};
 use std::time::Instant;
 
 const CHUNK_ROWS: i64 = 2_000;
@@ -49,11 +49,11 @@ pub async fn run_once(
         return Ok(());
     }
     let wall_time = tx.now().await?;
+    clock_repair::run(&mut tx, wall_time).await?;
     if let Some(stored) = retention::read_clock(&mut tx).await? {
         let time = advance_retention_clock(stored, wall_time, elapsed);
         retention::write_clock(&mut tx, time).await?;
     }
-    retention::reschedule_future_work(&mut tx, wall_time).await?;
     let now = retention::now(&mut tx).await?;
     tx.commit().await?;
 

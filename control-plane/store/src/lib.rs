@@ -35,6 +35,7 @@ pub mod certificates;
 pub mod channel_secrets;
 pub mod channels;
 pub mod charts;
+pub mod clock_repair;
 pub mod comments;
 pub mod compaction;
 pub mod comparisons;

@@ -205,5 +205,7 @@ pub const MAX_BACKUP_LOOKUPS: usize = 8;
 /// Number of monitors whose regions the readiness checklist loads at a time.
 pub const READINESS_BATCH_SIZE: usize = 1_000;
 
+/// Times further ahead than this were stored while the clock was wrong.
+pub const MAX_CLOCK_STEP: TimeDelta = TimeDelta::from_mins(10);
 /// No lease or retry is longer than this, so a later time was written while the clock was wrong.
 pub const MAX_POSTPONEMENT: TimeDelta = TimeDelta::from_days(2);

@@ -1,12 +1,11 @@
 //! Retention rules, which define how expired rows are deleted from each table.
 
-use super::{StoreError, Tx, leases, report_mails};
-use crate::limits::MAX_POSTPONEMENT;
+use super::{StoreError, Tx, leases};
 use crate::params;
 use hyperverge_control_core::time::Timestamp;
 
 /// The name of the event that stores the retention clock, in milliseconds. Its details survive a restore.
-const CLOCK: &str = "retention_clock";
+pub(crate) const CLOCK: &str = "retention_clock";
 
 /// A rule for deleting a table's expired rows. The parameters of `sql` are the cutoff time and the
 /// maximum number of rows.
@@ -313,38 +312,4 @@ pub async fn write_clock(tx: &mut Tx, time: Timestamp) -> Result<(), StoreError>
 pub async fn now(tx: &mut Tx) -> Result<Timestamp, StoreError> {
     let now = tx.now().await?;
     Ok(read_clock(tx).await?.map_or(now, |time| time.min(now)))
-}
-
-/// Brings back work that was postponed while the clock was far ahead, and would otherwise wait until
-/// that time really comes.
-pub async fn reschedule_future_work(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
-    const STATEMENTS: [&str; 3] = [
-        "UPDATE series SET compacted_at = $1 WHERE compacted_at > $2",
-        "UPDATE deliveries SET next_at = $1 WHERE state = 'pending' AND next_at > $2",
-        "UPDATE report_mails SET next_at = $1 WHERE next_at > $2",
-    ];
-    for sql in STATEMENTS {
-        tx.execute(sql, params![now, now + MAX_POSTPONEMENT]).await?;
-    }
-    report_mails::reschedule_future_reports(tx, now).await?;
-
-    // While the clock is far behind, every verdict seems to be in the future.
-    if read_clock(tx).await?.is_some_and(|time| time > now + MAX_POSTPONEMENT) {
-        return Ok(());
-    }
-    restart_future_verdicts(tx, now).await
-}
-
-/// Makes the verdicts that start in the future start now. Otherwise, the history would say
-/// "unknown" from the moment that the clock jumped until the next change of verdict.
-async fn restart_future_verdicts(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
-    const APPEND: &str = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
-        SELECT organisation_id, monitor_id, $1, verdict FROM monitor_states WHERE since > $2
-        ON CONFLICT DO NOTHING";
-    const UPDATE: &str = "UPDATE monitor_states
-        SET since = $1, generation = generation + 1, unchanged_until = 0 WHERE since > $2";
-    for sql in [APPEND, UPDATE] {
-        tx.execute(sql, params![now, now + MAX_POSTPONEMENT]).await?;
-    }
-    Ok(())
 }

@@ -4,6 +4,7 @@ import sqlite3
 import time
 from contextlib import closing
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from harness.clock import parse_timestamp, wait_for
 
@@ -80,3 +81,22 @@ class ClockChanges(FleetCase):
                 return database.execute(query, [future]).fetchone() == ("up",)
 
         wait_for("a current entry in the history", is_up_in_history, 150)
+
+    def test_job_that_pinged_in_the_future_is_reported_when_it_stops(self) -> None:
+        self.start_control_plane()
+        fields = {"kind": "heartbeat", "target": "job", "timeout": None, "interval": "10s"}
+        self.create_monitor("job", heartbeat={"grace": "1s"}, **fields)
+        url = self.api.call("GET", "monitors/job/heartbeat")["url"]
+
+        [library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
+        variables = [f"LD_PRELOAD={library}", "FAKETIME=+30d", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        with self.installation.control_plane_stopped(kill=False):
+            self.control_plane.prefix = ["env", *variables]
+        self.api.log_in()
+        self.assertTrue(self.api.responds_ok(urlsplit(url).path))
+        self.assertEqual(self.api.call("GET", "monitors/job/regions")["verdict"], "up")
+
+        with self.installation.control_plane_stopped(kill=False):
+            self.control_plane.prefix = []
+        self.notifications.clear()
+        wait_for("an alert", lambda: "no ping since" in str(self.notifications), 150)

@@ -120,7 +120,10 @@ class DefaultBackups(FleetCase):
         self.api.call("POST", "apply", {"source": "test", "resources": resources})
 
         def edit() -> None:
-            body = {"select": {"labels": {"a": "b"}}, "change": {"interval": "5m", "labels": {"c": "d"}}}
+            body = {
+                "select": {"labels": {"a": "b"}},
+                "change": {"interval": "5m", "labels": {"c": "d"}},
+            }
             with suppress(OSError):
                 self.api.call("PATCH", "monitors", body)
 

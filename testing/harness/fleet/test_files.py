@@ -232,7 +232,9 @@ class Files(FleetCase):
         stdout = self.run_cli("apply", "-f", "a", "--yes", "--adopt").stdout
         self.assertIn("will now be managed as code (repository)", stdout)
 
-        rejected_run = self.run_cli("apply", "-f", ".", "--source", "other", "--yes", "--adopt", codes=[5])
+        rejected_run = self.run_cli(
+            "apply", "-f", ".", "--source", "other", "--yes", "--adopt", codes=[5]
+        )
         self.assertNotIn("created", rejected_run.stdout)
         self.assertIn("--take-over", rejected_run.stderr)
 

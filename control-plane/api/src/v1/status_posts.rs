@@ -213,7 +213,7 @@ impl Writable for types::StatusPost {
     type Prepared = ();
 
     fn kept_by_put(&self, _: &serde_json::Value) -> &'static [&'static str] {
-        &["updates"]
+        &["updates", "parts", "starts_at"]
     }
 
     async fn store(

@@ -179,7 +179,11 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
 
     await api.PATCH("/channels/{id}", {
       ...byId(originalChannel.id, originalChannel.revision),
-      body: { ...body, config: markRemoved(originalChannel.config, body.config), fallback: markRemoved(originalChannel.fallback, body.fallback) },
+      body: {
+        ...body,
+        config: markRemoved(originalChannel.config, body.config),
+        fallback: markRemoved(originalChannel.fallback, body.fallback),
+      },
     });
     close();
   };

@@ -16,7 +16,8 @@ export function BackupNotices(): JSX.Element | null {
       </p>
     );
   }
-  if (!me.value?.must_store_backup_passphrase || !PASSPHRASE_PAGES.includes(path.value)) return null;
+  if (!me.value?.must_store_backup_passphrase || !PASSPHRASE_PAGES.includes(path.value))
+    return null;
 
   return (
     <aside class="backup-notice" aria-label="Backup passphrase">

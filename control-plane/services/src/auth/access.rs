@@ -126,6 +126,10 @@ impl AccessTokens {
                 _ => AccessError::Invalid,
             },
         )?;
+        // A token from a time when the clock was ahead would last until that time really comes.
+        if data.claims.iat > jsonwebtoken::get_current_timestamp() + LIFETIME.as_secs() {
+            return Err(AccessError::Expired);
+        }
         Ok(data.claims)
     }
 }

@@ -129,6 +129,13 @@ impl Writable for types::MaintenanceWindow {
     type Request = types::NewMaintenanceWindow;
     type Prepared = ();
 
+    fn kept_by_put(&self, body: &serde_json::Value) -> &'static [&'static str] {
+        // Otherwise, a later window would suppress alerts from now on.
+        let is_later =
+            self.repeats.is_some() || self.shared.state.is(types::SuppressionState::Pending);
+        if is_later && body["starts_at"].is_null() { &["starts_at", "repeats"] } else { &[] }
+    }
+
     async fn store(
         ctx: &mut Context<'_>,
         old_row: Option<Self::Row>,

@@ -55,6 +55,20 @@ async fn only_null_removes_page_password() {
 }
 
 #[tokio::test]
+async fn put_without_start_does_not_start_an_upcoming_window() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let mut window = json!({ "name": "move", "matchers": { "monitors": ["shop"] },
+            "starts_at": "2998-01-01T01:00:00Z", "ends_at": "2998-01-01T02:00:00Z" });
+        let path = client.create("/maintenance-windows", &window).await;
+
+        window.as_object_mut().unwrap().remove("starts_at");
+        assert_eq!(client.put(&path, &window).expect(200).await.json()["state"], "pending");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn writing_back_response_keeps_null_graphql_variable() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;

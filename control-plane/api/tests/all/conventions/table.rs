@@ -241,7 +241,7 @@ fn report_schedules() -> Resource {
         optional: json!({ "title": "Shop", "public": true,
             "labels": { "team": "shop", "tier": "1" } }),
         nested: json!({ "labels": { "tier": "2" } }),
-        kept_by_put: &["labels"],
+        kept_by_put: &["labels", "public"],
         ..Edits::new(json!({ "to": ["sales@acme.test"] }))
     };
     let body = |name: &str| json!({ "name": name, "to": ["ops@acme.test"] });
@@ -273,7 +273,7 @@ fn status_posts() -> Resource {
         required: "title",
         optional: json!({ "parts": ["Shop"],
             "updates": [{ "state": "looking", "text": "Investigating" }] }),
-        kept_by_put: &["updates"],
+        kept_by_put: &["updates", "parts"],
         immutable: json!({ "page": "secondary", "kind": "maintenance" }),
         ..Edits::new(json!({ "title": "Changed" }))
     };

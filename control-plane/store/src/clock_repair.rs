@@ -1,0 +1,55 @@
+//! Corrects the times that were stored while the clock was ahead.
+
+use crate::limits::{MAX_CLOCK_STEP, MAX_POSTPONEMENT};
+use crate::{StoreError, Tx, leases, params, report_mails, retention};
+use hyperverge_control_core::time::Timestamp;
+
+/// Call this before advancing the retention clock, which shows whether the clock has moved.
+pub async fn run(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    reschedule_work(tx, now).await?;
+    let Some(clock) = leases::read_event::<i64>(tx, retention::CLOCK).await? else { return Ok(()) };
+
+    if clock.at > now + MAX_CLOCK_STEP {
+        tx.execute("UPDATE heartbeats SET look_at = 0", params![]).await?;
+    }
+    // While the clock is behind, correct times seem to be in the future too.
+    if Timestamp::from_millis(clock.details) <= now + MAX_CLOCK_STEP {
+        restart_states(tx, now).await?;
+    }
+    Ok(())
+}
+
+/// Brings back work that would otherwise wait until the wrong time really comes.
+async fn reschedule_work(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const STATEMENTS: [&str; 3] = [
+        "UPDATE series SET compacted_at = $1 WHERE compacted_at > $2",
+        "UPDATE deliveries SET next_at = $1 WHERE state = 'pending' AND next_at > $2",
+        "UPDATE report_mails SET next_at = $1 WHERE next_at > $2",
+    ];
+    for sql in STATEMENTS {
+        tx.execute(sql, params![now, now + MAX_POSTPONEMENT]).await?;
+    }
+    report_mails::reschedule_future_reports(tx, now).await
+}
+
+/// Moves verdicts and pings from the future to `now`. Otherwise, the history would say "unknown"
+/// until the next change of verdict, and a job that stops would never be late.
+async fn restart_states(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const STATEMENTS: [&str; 5] = [
+        "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+            SELECT organisation_id, monitor_id, $1, verdict FROM monitor_states WHERE since > $2
+            ON CONFLICT DO NOTHING",
+        "UPDATE monitor_states SET since = $1, generation = generation + 1, unchanged_until = 0
+            WHERE since > $2",
+        "UPDATE heartbeats SET watched_since = $1, look_at = 0 WHERE watched_since > $2",
+        // A job is still running if it started after it last ended.
+        "UPDATE heartbeats SET look_at = 0,
+                started_at = CASE WHEN ended_at >= started_at THEN $1 ELSE $1 + 1 END
+            WHERE started_at > $2",
+        "UPDATE heartbeats SET ended_at = $1, settles_at = NULL, look_at = 0 WHERE ended_at > $2",
+    ];
+    for sql in STATEMENTS {
+        tx.execute(sql, params![now, now + MAX_CLOCK_STEP]).await?;
+    }
+    Ok(())
+}
