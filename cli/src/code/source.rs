@@ -64,14 +64,17 @@ pub(super) fn relative_paths(inputs: &[PathBuf]) -> Vec<String> {
 }
 
 /// Outside a repository, as in a container's copy of one, paths are relative to the working
-/// directory. Nothing says that this directory is the root, so it has no name itself.
+/// directory. That may be one job's directory instead of the root, so it is known by its name.
 fn relative_path(path: &Path) -> Option<PathBuf> {
     let path = path.canonicalize().ok()?;
     if let Some(root) = repository_root(&path) {
         return Some(path.strip_prefix(root).ok()?.to_owned());
     }
     let relative = path.strip_prefix(Path::new(".").canonicalize().ok()?).ok()?;
-    (!relative.as_os_str().is_empty()).then(|| relative.to_owned())
+    if relative.as_os_str().is_empty() {
+        return path.file_name().map(PathBuf::from);
+    }
+    Some(relative.to_owned())
 }
 
 /// Returns the directory that stored paths are relative to.

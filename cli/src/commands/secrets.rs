@@ -93,7 +93,8 @@ impl Resource for Secret {
         // `PATCH /secrets` has no dry run, but applying the same change returns the same warnings.
         let secret = json!({ "kind": "Secret", "name": current["name"], "hosts": current["hosts"],
             "source": current["source"], "team": team });
-        let request = json!({ "source": "cli", "dry_run": true, "resources": [secret] });
+        let request = json!({ "source": "cli", "dry_run": true, "adopt": true,
+            "take_over": true, "resources": [secret] });
         let result: Value = client.post("apply", &request).await.unwrap_or_default();
         let warnings = result["items"][0]["warnings"].as_array().into_iter().flatten();
         for warning in warnings.filter_map(Value::as_str) {

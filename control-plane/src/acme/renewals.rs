@@ -208,13 +208,11 @@ impl Renewals {
 async fn wanted_domains(shared: &Shared, settings: &Settings) -> Result<Vec<String>, StoreError> {
     let server = &settings.server;
     let mut tx = shared.store.read().await?;
-    let mut pages = status_pages::list_by_domain(&mut tx).await?;
-    pages.retain(|host, page| page.is_operators || server.allows_page_host(host));
+    let hosts = status_pages::names_by_host(&mut tx).await?.into_keys();
     let has_tenants = organisations::list_ids(&mut tx).await?.len() > 1;
 
-    let (issued, mut new): (Vec<String>, Vec<String>) = pages
-        .into_keys()
-        .filter(|host| is_certificate_name(host))
+    let (issued, mut new): (Vec<String>, Vec<String>) = hosts
+        .filter(|host| is_certificate_name(host) && server.allows_page_host(host))
         .partition(|host| settings.acme_certificate_path(host).exists());
     // Tenants share the CA's rate limits, so the operator has to list their domains.
     if has_tenants && server.page_hosts.is_empty() {

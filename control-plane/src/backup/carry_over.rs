@@ -26,6 +26,11 @@ pub struct RevocationReport {
     pub unverified: Vec<String>,
     /// Whether an organisation couldn't be compared with a database that is later than the backup.
     pub is_incomplete: bool,
+    /// Agents that the previous database accepted, but the backup doesn't know.
+    pub lost_agents: Vec<String>,
+    pub has_agents: bool,
+    /// Whether the previous database has an organisation in common with the backup.
+    is_related: bool,
     /// Why the replaced database couldn't be used.
     pub read_error: Option<String>,
 }
@@ -46,7 +51,13 @@ pub(super) async fn carry_over_revocations(
     let has_replaced_file = super::files::sqlite_file(url).is_some_and(|file| file.exists());
     let read_error = match source {
         RevocationSource::Url(url) => {
-            return copy_from(url, restored, &keys).await.map_err(BackupError::PreviousDatabase);
+            let report =
+                copy_from(url, restored, &keys).await.map_err(BackupError::PreviousDatabase)?;
+            if report.is_incomplete && !report.is_related {
+                let message = "the previous database belongs to another installation";
+                return Err(BackupError::Rejected(message.into()));
+            }
+            return Ok(report);
         }
         RevocationSource::Replaced if has_replaced_file => {
             match copy_from(url, restored, &keys).await {
@@ -89,6 +100,7 @@ async fn compare(
                 revocations::load_previous(previous_tx, &mut tx, organisation).await?
         {
             previous = found;
+            report.is_related = true;
             let credentials = revocations::load_credentials(&mut tx, organisation).await?;
             let mut carry_over =
                 CarryOver { previous: previous_tx, restored: &mut tx, keys, organisation };
@@ -103,6 +115,12 @@ async fn compare(
 
         report.is_incomplete |= !previous.is_later;
         let remaining = revocations::load_credentials(&mut tx, organisation).await?;
+        report.has_agents |= !remaining.agents.is_empty();
+        for (id, agent) in &previous.credentials.agents {
+            if !agent.is_revoked && !remaining.agents.contains_key(id) {
+                report.lost_agents.push(format!("{prefix}{}", agent.name));
+            }
+        }
         let unverified = previous.unverified(&remaining);
         report.unverified.extend(unverified.iter().map(|line| format!("{prefix}{line}")));
     }

@@ -1,5 +1,6 @@
 //! Options and output of the `backup`, `restore` and `rotate-wrapping-key` commands.
 
+use super::carry_over::RevocationReport;
 use super::create::check_destination;
 use super::manifest::BackupManifest;
 use super::record::record_manual_backup;
@@ -256,10 +257,18 @@ fn describe_restore(
              plane. Restore a later backup, or re-enrol every agent: \
              run `hyperverge-agent enroll TOKEN` with a new token for its region.";
         lines.push(advice.into());
-        if let Some(host) = SingleHostSetup::detect(settings) {
-            host.request_enrolment().context("the backup was restored, but you must re-enrol every agent, including the local one")?;
-            lines.push("The local agent will be re-enrolled automatically.".into());
-        }
+    }
+    let RevocationReport { lost_agents, has_agents, .. } = &outcome.revocations;
+    if !lost_agents.is_empty() {
+        lines.push("These agents were added after the backup, and must enrol again:".into());
+        lines.extend(lost_agents.iter().map(|name| format!("  {name}")));
+    }
+    if (outcome.predates_rotation || !lost_agents.is_empty() || !has_agents)
+        && let Some(host) = SingleHostSetup::detect(settings)
+    {
+        host.request_enrolment()
+            .context("the backup was restored, but you must re-enrol the local agent")?;
+        lines.push("The local agent will be re-enrolled automatically.".into());
     }
     if summary.has_old_link_key {
         let advice = "The backup contains an old link key. If you retired that key after the backup was \

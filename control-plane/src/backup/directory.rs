@@ -166,9 +166,9 @@ mod tests {
         let [own, other] = [1, 2].map(|id| InstallationTag::new(Uuid::from_u128(id)));
         let name = |secs| file_name(Timestamp::from_secs(secs), own);
         let other_name = file_name(Timestamp::from_secs(1), other);
-        let deleted = [name(1), format!("{}.incomplete", name(4))];
+        let deleted = [name(2), format!("{}.incomplete", name(4))];
         let kept = [
-            name(2),
+            name(1),
             name(3),
             name(99),
             "hyperverge.backup".into(),
@@ -181,7 +181,10 @@ mod tests {
             fs::write(dir.path().join(name), "").unwrap();
         }
 
-        let latest = prune(dir.path(), own, 2, Timestamp::from_secs(5)).await.unwrap();
+        let mut settings = Settings::default();
+        settings.backup.dir = dir.path().display().to_string();
+        settings.backup.keep = 2;
+        let latest = prune(&settings, own, Timestamp::from_secs(5)).await.unwrap();
         assert_eq!(latest, Some(Timestamp::from_secs(3)));
         assert_eq!(deleted.map(|name| dir.path().join(name).exists()), [false; 2]);
         assert_eq!(kept.map(|name| dir.path().join(name).exists()), [true; 8]);

@@ -15,6 +15,7 @@ pub async fn run(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
     // While the clock is behind, correct times seem to be in the future too.
     if Timestamp::from_millis(clock.details) <= now + MAX_CLOCK_STEP {
         restart_states(tx, now).await?;
+        resume_histories(tx, now).await?;
     }
     Ok(())
 }
@@ -32,13 +33,32 @@ async fn reschedule_work(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> 
     report_mails::reschedule_future_reports(tx, now).await
 }
 
-/// Moves verdicts and pings from the future to `now`. Otherwise, the history would say "unknown"
-/// until the next change of verdict, and a job that stops would never be late.
-async fn restart_states(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
-    const STATEMENTS: [&str; 5] = [
+/// Ends the gap without data that seemed to pass when the clock jumped ahead. Otherwise, histories
+/// and status pages would say "unknown" until each monitor's next change of verdict.
+async fn resume_histories(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const FUTURE_RUN: &str = "SELECT 1 AS found FROM presence WHERE heard_at > $1 LIMIT 1";
+    const STATEMENTS: [&str; 2] = [
+        "DELETE FROM verdicts WHERE verdict = 'unknown' AND since > $1
+            AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM monitor_states)",
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
-            SELECT organisation_id, monitor_id, $1, verdict FROM monitor_states WHERE since > $2
+            SELECT m.organisation_id, m.monitor_id, $1, m.verdict FROM monitor_states m
+            WHERE (SELECT v.verdict FROM verdicts v
+                WHERE v.organisation_id = m.organisation_id AND v.monitor_id = m.monitor_id
+                    AND v.since <= $1 ORDER BY v.since DESC LIMIT 1) NOT IN (m.verdict, 'unwatched')
             ON CONFLICT DO NOTHING",
+    ];
+    if tx.fetch_optional(FUTURE_RUN, params![now + MAX_CLOCK_STEP]).await?.is_none() {
+        return Ok(());
+    }
+    for sql in STATEMENTS {
+        tx.execute(sql, params![now]).await?;
+    }
+    Ok(())
+}
+
+/// Moves states from the future to `now`, so that a job that stops becomes late.
+async fn restart_states(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const STATEMENTS: [&str; 4] = [
         "UPDATE monitor_states SET since = $1, generation = generation + 1, unchanged_until = 0
             WHERE since > $2",
         "UPDATE heartbeats SET watched_since = $1, look_at = 0 WHERE watched_since > $2",

@@ -354,5 +354,5 @@ class ApiFiles(ShellCase):
             "did you mean `required`?", self.api.call("POST", "monitors", monitor)["warnings"][0]
         )
         (self.directory / "a.json").write_text(json.dumps(monitor | {"kind": "Monitor"}))
-        for command in ("validate -f a.json", "apply -f a.json --yes --source a"):
+        for command in ("validate -f a.json", "apply -f a.json --yes --source a --adopt"):
             self.assertIn("`requried`", self.shell(f"hyperverge {command}").stderr)

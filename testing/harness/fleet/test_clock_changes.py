@@ -72,7 +72,9 @@ class ClockChanges(FleetCase):
         with closing(sqlite3.connect(self.directory / "control-plane.db")) as database, database:
             insert = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict) SELECT organisation_id, monitor_id, ?, ? FROM monitor_states"
             database.executemany(insert, [(now, "unknown"), (future, "up")])
-            database.execute("UPDATE monitor_states SET since = ?", [future])
+            database.execute(
+                "INSERT INTO presence VALUES ('api', zeroblob(16), ?, ?)", [future] * 2
+            )
         self.control_plane.start_and_wait()
 
         def is_up_in_history() -> bool:

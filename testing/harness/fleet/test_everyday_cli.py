@@ -57,7 +57,9 @@ class EverydayCli(ShellCase):
         [monitor] = self.api.items("monitors")
         self.assertIsNone(monitor.get("source"))
 
-        self.shell("hyperverge export --into out && hyperverge apply -f out --source shop --yes")
+        self.shell(
+            "hyperverge export --into out && hyperverge apply -f out --source shop --yes --adopt"
+        )
         self.assertEqual(self.api.items("monitors")[0]["source"], "shop")
 
     def test_labels_select_monitors_and_terminals_get_summaries(self):

@@ -93,7 +93,7 @@ class Fallback(FallbackCase):
 
         self.shell("hyperverge export >all.yaml && hyperverge channels edit ntfy --no-fallback")
         self.shell(
-            "hyperverge validate -f all.yaml && hyperverge apply -f all.yaml --source test --yes"
+            "hyperverge validate -f all.yaml && hyperverge apply -f all.yaml --source test --yes --adopt"
         )
         self.assertEqual(self.api.call("GET", "channels/ntfy")["fallback"]["regions"], ["remote"])
 

@@ -313,7 +313,7 @@ class Files(FleetCase):
         schedules_before = window_schedules_by_id()
         self.run_cli("export", "--into", "exported")
         self.run_cli("validate", "-f", "exported")
-        self.apply("exported")
+        self.apply("exported", "--adopt")
         self.assertEqual(window_schedules_by_id(), schedules_before)
         self.run_cli("diff", "-f", "exported", "--prune")
 

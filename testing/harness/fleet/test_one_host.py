@@ -264,6 +264,24 @@ class OneHostCommand(FleetCase):
         self.wait_for_new_result(monitor, TIMEOUT, "a check after the restore")
         self.assertEqual([agent["region"] for agent in self.api.items("agents")], ["local"])
 
+    def test_local_agent_reenrols_if_the_backup_predates_it(self) -> None:
+        process = self.start_one_host()
+        code = self.read_setup_code()
+        # The agent can't enrol while its supervisor is paused.
+        process.send_signal(signal.SIGSTOP)
+        self.assertEqual(self.register(setup_code=code), 201)
+        backup = str(self.directory / "backup")
+        self.run_admin_command("backup", backup)
+        process.send_signal(signal.SIGCONT)
+        self.api.log_in()
+        wait_for("the agent", lambda: bool(self.api.items("agents")))
+        self.stop(process)
+
+        self.assertIn("must enrol again", self.run_admin_command("restore", "--replace", backup))
+        self.start_one_host()
+        self.api.log_in()
+        self.wait_for_new_result(self.create_monitor("shop"), TIMEOUT, "a check after the restore")
+
 
 class InstallCommand(ShellCase):
     def test_install_command_runs_a_script_with_package_checksums(self):

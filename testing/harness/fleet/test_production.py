@@ -22,14 +22,16 @@ class Production(ShellCase):
 
     def test_console_sets_up_email_and_two_factor(self) -> None:
         self.start_control_plane()
+        wait_for("the first backup", lambda: "backup" not in self.unready_items())
         Browser(self, "production.mjs").expect({"port": self.smtp_port})
         self.assertEqual(self.installation.mailbox.emails[0]["from"], "alerts@example.com")
 
     def test_cli_sets_up_email_and_reports_readiness(self) -> None:
         self.start_with_cli()
         self.environment["HYPERVERGE_TOKEN"] = self.api.token
+        wait_for("the first backup", lambda: "backup" not in self.unready_items())
         items = json.loads(self.shell("hyperverge readiness --json", code=8).stdout)["items"]
-        self.assertEqual([item["ready"] for item in items], [False] * 6)
+        self.assertEqual([item["ready"] for item in items], [False, True] + [False] * 6)
 
         self.shell(
             f"hyperverge smtp set --host {self.host} "

@@ -32,11 +32,11 @@ await clickButton(ownerPage, "Save");
 await ownerPage.getByRole("button", { name: "Remove" }).waitFor(WAIT_OPTIONS);
 
 await clickButton(ownerPage, "Readiness");
-await ownerPage.getByText("0 of 6 ready").waitFor(WAIT_OPTIONS);
+await ownerPage.getByText("1 of 8 ready").waitFor(WAIT_OPTIONS);
 await auditBothViewports(ownerPage, "readiness");
 for (const [item, heading] of [
   ["HTTPS", /HTTPS/],
-  ["Recent backup", /Schedule backups/],
+  ["Backup passphrase", /Store the passphrase/],
   ["Tested channel", /Notifications/],
   ["Fallback", /fallback/i],
   ["Regions", /Regions/],
@@ -45,6 +45,11 @@ for (const [item, heading] of [
   await ownerPage.getByRole("heading", { name: heading }).first().waitFor(WAIT_OPTIONS);
   await ownerPage.goBack();
 }
+
+await clickButton(ownerPage, "Show backup passphrase");
+await clickButton(ownerPage, "I have stored it outside this host");
+await clickButton(ownerPage, "I copy the backups to another host");
+await ownerPage.getByText("3 of 8 ready").waitFor(WAIT_OPTIONS);
 
 async function setUpTwoFactor(page) {
   await page.getByLabel("Your password").fill(PASSWORD);

@@ -105,6 +105,9 @@ async fn check_fallback(
 /// Returns the items that only the host's operator can fix.
 async fn host_items(api: &Api) -> Result<Vec<ReadinessItem>, Problem> {
     let settings = api.shared.settings();
+    if settings.is_drill {
+        return Ok(Vec::new());
+    }
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let status = backups::status(&mut tx).await?;

@@ -19,7 +19,7 @@ export function BackupPassphrase({ onStored }: { onStored?: () => void }): JSX.E
 
   if (!passphrase) {
     return (
-      <Action class="small" act={show} needs="owner">
+      <Action class="button small" act={show} needs="owner">
         Show backup passphrase
       </Action>
     );
@@ -34,7 +34,7 @@ export function BackupPassphrase({ onStored }: { onStored?: () => void }): JSX.E
   return (
     <div class="passphrase">
       <CopyableCommand text={passphrase} />
-      <Action class="small" act={confirm} needs="owner">
+      <Action class="button small" act={confirm} needs="owner">
         I have stored it outside this host
       </Action>
     </div>

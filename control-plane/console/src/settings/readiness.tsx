@@ -63,7 +63,11 @@ const ChecklistItem = ({ item, reload }: ChecklistItemProps): JSX.Element => (
       )}
       {item.id === "backup_passphrase" && <BackupPassphrase onStored={reload} />}
       {item.id === "backup_copy" && item.fix && (
-        <Action class="small" act={() => confirmPrecaution("copy").then(reload)} needs="owner">
+        <Action
+          class="button small"
+          act={() => confirmPrecaution("copy").then(reload)}
+          needs="owner"
+        >
           I copy the backups to another host
         </Action>
       )}

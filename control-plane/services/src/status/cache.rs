@@ -152,7 +152,7 @@ impl PageCache {
     /// Loads the custom domains. Until a domain is loaded, it serves the console and the API.
     pub async fn refresh_domains(&self, store: &Store) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
-        let pages = status_pages::list_by_domain(&mut tx).await?;
+        let pages = status_pages::names_by_host(&mut tx).await?;
         let hosts = CustomDomains { pages };
         *self.custom_domains.write().unwrap_or_else(PoisonError::into_inner) = hosts;
         Ok(())

@@ -8,7 +8,6 @@ use axum::extract::Request;
 use http::Uri;
 use http::uri::PathAndQuery;
 use hyperverge_control_base::settings::ServerSettings;
-use hyperverge_control_store::status_pages::DomainPage;
 use hyperverge_protocol::LINK_PATH;
 use std::collections::BTreeMap;
 
@@ -21,7 +20,8 @@ const RESERVED_PATHS: [&str; 3] = ["/metrics", "/monitors", "/ui"];
 /// The custom domains of all status pages.
 #[derive(Debug, Default)]
 pub(super) struct CustomDomains {
-    pub(super) pages: BTreeMap<String, DomainPage>,
+    /// Maps each domain to its page's current name, followed by any former names.
+    pub(super) pages: BTreeMap<String, Vec<String>>,
 }
 
 /// Whether a custom domain serves only its status page, or is shared with the control plane.
@@ -34,8 +34,8 @@ enum DomainMode {
 impl CustomDomains {
     /// Returns the names of the page served on `host`, and the domain's mode.
     fn find(&self, host: &str, settings: &ServerSettings) -> Option<(&[String], DomainMode)> {
-        let DomainPage { names, is_operators } = self.pages.get(host)?;
-        if !is_operators && !settings.allows_page_host(host) {
+        let names = self.pages.get(host)?;
+        if !settings.allows_page_host(host) {
             return None;
         }
 

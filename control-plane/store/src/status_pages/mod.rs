@@ -108,32 +108,19 @@ pub async fn list_published_names(tx: &mut Tx) -> Result<Vec<String>, StoreError
     tx.fetch_as(SQL, params![], |row| row.get("name")).await
 }
 
-/// The page that a custom domain belongs to.
-#[derive(Debug)]
-pub struct DomainPage {
-    /// The page's current name, followed by any former names.
-    pub names: Vec<String>,
-    /// Whether the page belongs to the first organisation, which runs the installation.
-    pub is_operators: bool,
-}
-
-/// Maps each custom domain to its page.
+/// Maps each custom domain to its page's current name, followed by any former names.
 ///
 /// Unpublished pages are included, because a custom domain must not serve anything else.
-pub async fn list_by_domain(tx: &mut Tx) -> Result<BTreeMap<String, DomainPage>, StoreError> {
-    const SQL: &str = "SELECT p.organisation_id, p.name, p.host, f.name AS former
-        FROM status_pages p
+pub async fn names_by_host(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
+    const SQL: &str = "SELECT p.name, p.host, f.name AS former FROM status_pages p
         LEFT JOIN former_page_names f ON f.organisation_id = p.organisation_id AND f.page_id = p.id
             AND NOT EXISTS (SELECT 1 FROM status_pages o WHERE o.name = f.name)
         WHERE p.host IS NOT NULL";
 
-    let operator = crate::organisations::primary_id(tx).await?;
-    let mut hosts: BTreeMap<String, DomainPage> = BTreeMap::new();
+    let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, params![]).await? {
-        let is_operators = operator == Some(row.get("organisation_id")?);
-        let page = DomainPage { names: vec![row.get("name")?], is_operators };
-        let page = hosts.entry(row.get("host")?).or_insert(page);
-        page.names.extend(row.get::<Option<String>>("former")?);
+        let names = hosts.entry(row.get("host")?).or_insert(vec![row.get("name")?]);
+        names.extend(row.get::<Option<String>>("former")?);
     }
     Ok(hosts)
 }

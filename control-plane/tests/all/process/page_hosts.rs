@@ -61,7 +61,6 @@ fn page_hosts_allowlist_restricts_custom_domains() {
     let other_owner = site.create_organisation(&server, "other");
     let ping_path = first_owner.create_heartbeat_monitor();
     first_owner.post(PAGES_PATH, &page_json("shop", "status.example.com")).json();
-    first_owner.post(PAGES_PATH, &page_json("own", "unlisted.example.com")).json();
     other_owner.post(PAGES_PATH, &page_json("taken", HOST)).json();
     drop(server);
 
@@ -70,7 +69,6 @@ fn page_hosts_allowlist_restricts_custom_domains() {
     for (path, status) in [(&*ping_path, 200), ("/ready", 200), ("/metrics", 404), ("/ui/", 404)] {
         assert_eq!(visitor.get(path).status, status, "{path}");
     }
-    assert_eq!(wait_for_page(&server, "unlisted.example.com").get("/ui/").status, 404);
     let owner = first_owner.with_address(server.address).with_header("host", "status.example.com");
     assert_eq!(owner.get("/api/v1/monitors").status, 404);
     assert!(visitor.with_header("host", HOST).get("/").head.contains("location: /ui/"));

@@ -11,10 +11,14 @@ from harness.programs import Config, ControlPlane
 
 @contextmanager
 def large_installation(
-    bin_dir: Path, postgres_url: str | None, regions: tuple[str, ...]
+    bin_dir: Path,
+    postgres_url: str | None,
+    regions: tuple[str, ...],
+    settings: Config | None = None,
 ) -> Iterator[Installation]:
     """Starts an installation with production timings. Its agents are enrolled but not started."""
-    with new_installation(bin_dir, postgres_url, {"limits.monitors": 200_000}) as installation:
+    settings = {"limits.monitors": 200_000, **(settings or {})}
+    with new_installation(bin_dir, postgres_url, settings) as installation:
         for region in regions:
             installation.enrol_agent(region)
         response = installation.api.call("POST", "api-tokens", {"name": "scale", "role": "admin"})

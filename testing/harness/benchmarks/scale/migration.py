@@ -166,7 +166,8 @@ def run(
     """Runs the migration benchmark. Returns one message for each API response that changed."""
     with (
         scratch_database(postgres_url) as url,
-        large_installation(bin_dir, None, REGIONS) as installation,
+        # Readiness describes backups differently for each database.
+        large_installation(bin_dir, None, REGIONS, {"backup.enabled": False}) as installation,
     ):
         control_plane = installation.control_plane
         file = installation.directory / "control-plane.db"

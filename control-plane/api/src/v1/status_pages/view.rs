@@ -202,7 +202,12 @@ async fn validate_new_domain(
     if !needs_listing && settings.server.allows_page_host(host) {
         return Ok(Vec::new());
     }
-    let message = "must be in `[server] page_hosts`; ask the operator to add it";
+    let message = if needs_listing {
+        "must be in `[server] page_hosts`; ask the operator to list it, together with the domains \
+         that other pages already use"
+    } else {
+        "must be in `[server] page_hosts`; ask the operator to add it"
+    };
     Ok(vec![FieldProblem::new("host", message)])
 }
 
