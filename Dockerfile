@@ -9,8 +9,8 @@
 # This file must work without Buildx, so it uses no BuildKit features, such as cache mounts. Docker's legacy builder
 # runs every stage above the target, which is why the agent's stages come first.
 
-ARG NODE_IMAGE=docker.io/library/node:24-bookworm-slim
-ARG RUST_IMAGE=docker.io/library/rust:1.95-bookworm
+ARG NODE_IMAGE=docker.io/library/node:26-bookworm-slim
+ARG RUST_IMAGE=docker.io/library/rust:1.100-bookworm
 # Any other base must provide glibc 2.36 or newer, libgcc and CA certificates.
 ARG BASE=scratch
 

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Shared by scripts/lint, scripts/test and scripts/test-system, which source it from the repository root.
 
-export PATH="$PWD/.test/tools/bin:$PWD/.test/node/bin:$PATH"
+export PATH="$PWD/.test/tools/bin:$PATH"
 # A full build is faster without incremental compilation, and can then reuse the build of `make run`.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 

@@ -46,12 +46,16 @@ jobs:
     timeout-minutes: 150
     # Packages built on Debian 12 run with glibc 2.34 or newer.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version-file: control-plane/console/package.json
+          package-manager-cache: false
       - run: scripts/set-up container
       - if: github.event_name == 'push'
         run: scripts/signing-key >>"$GITHUB_ENV"

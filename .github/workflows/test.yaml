@@ -29,13 +29,17 @@ jobs:
     timeout-minutes: 90
     # Root on Debian 12, so that the set-up installs the servers and no test is left out.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Tests create network namespaces, and need an init process to reap orphans.
       options: --privileged --init --shm-size 1g
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version-file: control-plane/console/package.json
+          package-manager-cache: false
       - run: scripts/set-up container
       # Only the dependencies are reused, because a checkout changes the modification times of our own files.
       - uses: actions/cache@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
@@ -44,10 +48,8 @@ jobs:
           path: |
             /usr/local/cargo/registry
             .test/tools
-            target/debug/.fingerprint
-            target/debug/build
-            target/debug/deps/lib*
-            target/debug/deps/*.d
+            target/debug/build/*
+            !target/debug/build/hyperverge-*
       - run: ${{ matrix.command }}
 
   macos:
@@ -56,12 +58,16 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 90
     env:
-      RUSTUP_TOOLCHAIN: "1.95"
+      RUSTUP_TOOLCHAIN: "1.100"
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version-file: control-plane/console/package.json
+          package-manager-cache: false
       - run: make test
       - run: make run ARGS=--script
 
@@ -78,7 +84,7 @@ jobs:
       run:
         shell: bash
     env:
-      RUSTUP_TOOLCHAIN: "1.95"
+      RUSTUP_TOOLCHAIN: "1.100"
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

@@ -68,7 +68,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --shm-size 1g
       # Some campaigns install servers with the runner's conda.
       volumes:
@@ -80,6 +80,10 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: echo /usr/share/miniconda/condabin >>"$GITHUB_PATH"
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version-file: control-plane/console/package.json
+          package-manager-cache: false
       - run: scripts/set-up container servers pooler alertmanager
       - run: make console
       - name: Build the earlier release

@@ -95,7 +95,7 @@ enum Command {
 fn main() -> ExitCode {
     let arguments = Arguments::try_parse().unwrap_or_else(|error| hide_token(error).exit());
     // Fails only if a provider is already installed, which is harmless.
-    let _installed = rustls::crypto::ring::default_provider().install_default();
+    let _installed = hyperverge_trust::crypto_provider().install_default();
     let result = execute(arguments);
     hyperverge_platform::ownership::hand_back();
     match result {

@@ -72,7 +72,7 @@ mod tests {
 
     #[test]
     fn url_without_token_must_match_stored_session() {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let dir = tempfile::tempdir().unwrap();
         let file = TokenFile::new(dir.path().join("session.json"));
         let [email, access_token, refresh_token] = ["a", "b", "c"].map(str::to_owned);

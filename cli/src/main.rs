@@ -22,7 +22,7 @@ async fn run() -> ExitCode {
     // Windows consoles print escape sequences literally by default. This does nothing elsewhere.
     anstyle_query::windows::enable_ansi_colors();
     // Ignore the error, which only means that a provider is already installed.
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     match arguments.run().await.and_then(|code| ensure_written().map(|()| code)) {
         Ok(code) => code,
         Err(error) => report_error(&error),

@@ -138,7 +138,7 @@ fn parse_displayed(text: &str, zone: &TimeZone) -> Option<Timestamp> {
     let forms = ["%d %b %Y, %H:%M", "%d %b %Y, %H:%M:%S"];
     let local = forms.iter().find_map(|form| DateTime::strptime(form, local).ok())?;
     [zone.clone(), local_zone(), TimeZone::UTC].into_iter().find_map(|zone| {
-        let at = local.to_zoned(zone).ok()?;
+        let at = local.to_zoned_datetime(zone).ok()?;
         let is_match = at.strftime("%Z").to_string().eq_ignore_ascii_case(abbreviation);
         is_match.then(|| Timestamp(at.timestamp().as_millisecond()))
     })

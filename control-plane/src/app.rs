@@ -27,6 +27,7 @@ use hyperverge_control_api::resume_bulk_edits;
 use hyperverge_control_base::keys::{self, OnMissingKey};
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::roles::{Role, Roles};
+use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::{BoundAddresses, with_port};
 use hyperverge_control_gateway::ingest::{self, IngestHandle};
 use hyperverge_control_gateway::link::{Gateway, SubmitFn, bind};
@@ -124,6 +125,28 @@ struct App {
     link_endpoint: Option<quinn::Endpoint>,
 }
 
+/// Loads or creates the keys, and encrypts any secrets that earlier versions stored as plain text.
+async fn load_keys(
+    store: &Store,
+    settings: &Settings,
+    roles: &Roles,
+) -> anyhow::Result<keys::Keys> {
+    let on_missing_keys = if known_keys::has_registered_keys(store).await? {
+        OnMissingKey::Fail
+    } else {
+        OnMissingKey::Create
+    };
+    let keys = keys::load(settings, roles.signs_assignments(), on_missing_keys)?;
+    let keys = known_keys::finish_pending_rotation(store, settings, keys).await?;
+    known_keys::register_or_verify(store, &keys).await?;
+
+    let encrypted_rows = sealing::migrate_plaintext_secrets(store, &keys).await?;
+    if encrypted_rows > 0 {
+        info!(rows = encrypted_rows, "stored secrets are encrypted");
+    }
+    Ok(keys)
+}
+
 impl App {
     async fn start(
         config: ValidatedConfig,
@@ -133,20 +156,7 @@ impl App {
         sighup: Signal,
     ) -> anyhow::Result<Self> {
         let ValidatedConfig { source, settings, sources, certificate, roots } = config;
-        let on_missing_keys = if known_keys::has_registered_keys(&store).await? {
-            OnMissingKey::Fail
-        } else {
-            OnMissingKey::Create
-        };
-        let keys = keys::load(&settings, roles.signs_assignments(), on_missing_keys)?;
-        let keys = known_keys::finish_pending_rotation(&store, &settings, keys).await?;
-        known_keys::register_or_verify(&store, &keys).await?;
-
-        let encrypted_rows = sealing::migrate_plaintext_secrets(&store, &keys).await?;
-        if encrypted_rows > 0 {
-            info!(rows = encrypted_rows, "stored secrets are encrypted");
-        }
-
+        let keys = load_keys(&store, &settings, roles).await?;
         upkeep::vacuum_at_startup(&store).await;
         if roles.contains(Role::Api) && CONSOLE_FILES.is_empty() {
             info!(

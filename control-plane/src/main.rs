@@ -265,7 +265,7 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let _logging = telemetry::install(&config.settings.log)?;
     config.log_warnings();
     hyperverge_platform::open_files::raise_limit();
-    if rustls::crypto::ring::default_provider().install_default().is_err() {
+    if hyperverge_trust::crypto_provider().install_default().is_err() {
         anyhow::bail!("another TLS provider is already installed");
     }
 

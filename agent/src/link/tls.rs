@@ -48,7 +48,7 @@ pub fn client_config(
     pins: &[VerifyingKey],
     pin_mismatch: PinMismatchFlag,
 ) -> Result<rustls::ClientConfig, TlsSetupError> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let verifier = PinnedKeyVerifier {
         spkis: pins.iter().map(identity::to_spki).collect(),
         provider: provider.clone(),

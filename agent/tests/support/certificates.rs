@@ -102,7 +102,7 @@ pub(crate) fn self_signed_der(params: CertificateParams) -> (CertificateDer<'sta
 /// Returns the TLS configuration for a QUIC server that presents `certificate`.
 pub(crate) fn quic_config(certificate: CertificateDer<'static>, key: &KeyPair) -> ServerConfig {
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("versions")
@@ -113,7 +113,7 @@ pub(crate) fn quic_config(certificate: CertificateDer<'static>, key: &KeyPair) -
 
 pub(crate) fn acceptor(chain: Vec<CertificateDer<'static>>, key: &KeyPair) -> TlsAcceptor {
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")

@@ -69,7 +69,7 @@ mod tests {
         retry_after: &'static str,
         rejections: usize,
     ) -> (u16, usize) {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let requests = Arc::new(AtomicUsize::new(0));
         let counter = requests.clone();
         let handler = async move |body: String| {

@@ -77,7 +77,7 @@ mod tests {
     async fn write_to(
         live_response: impl IntoResponse + Clone + Send + Sync + 'static,
     ) -> Result<Value, ClientError> {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let router = Router::new()
             .route("/live", get(async || live_response))
             .route("/api/v1/monitors", post(async || Json("saved")));

@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     async fn status(target: &Target, check: &str) -> u16 {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let http = reqwest::Client::builder().no_proxy().build().expect("a client");
         let request = http.get(target.url()).header("X-Hyperverge-Check", check);
         request.send().await.expect("an answer").status().as_u16()
@@ -187,7 +187,7 @@ mod tests {
 
     #[tokio::test]
     async fn api_requires_bearer_token() {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let target = Target::start().await.expect("started");
         let http = reqwest::Client::builder().no_proxy().build().expect("a client");
         for (token, expected) in [(target.token(), 200), ("another", 401)] {
@@ -198,7 +198,7 @@ mod tests {
 
     #[tokio::test]
     async fn demo_target_failure_mode_can_be_set_over_http() {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let target = Target::start().await.expect("started");
         let http = reqwest::Client::builder().no_proxy().build().expect("a client");
         let request = http.post(format!("{}switch/us-east", target.url()));

@@ -63,7 +63,7 @@ async fn sync_loop(
                     (applied_plan, printed_messages) = (Some(plan), messages);
                 }
                 Err(error) if is_temporary(&error) => {
-                    print::report_error(&error.into());
+                    let _exit_code = print::report_error(&error.into());
                     (applied_plan, printed_messages) = (None, None);
                 }
                 Err(error) => return Err(error.into()),

@@ -42,7 +42,7 @@ mod tests {
 
     /// Returns the number of results received from a mock server that responds with `lines`.
     async fn count_results(lines: String) -> Result<usize> {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
         let client = Client::with_token(&format!("http://{}", listener.local_addr()?), "t".into())?;
         let routes = Router::new().route("/api/v1/tests", post(async move || lines));

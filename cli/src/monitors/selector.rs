@@ -77,7 +77,7 @@ impl MonitorSelector {
             }
             print_heading(&format!("==> {name}"));
             if let Err(error) = command(id).await {
-                print::report_error(&error);
+                let _exit_code = print::report_error(&error);
                 failures += 1;
             }
         }

@@ -10,7 +10,6 @@ use hyperverge_protocol::limits::MAX_ASSERTIONS;
 use hyperverge_protocol::monitor::{MonitorSpec, TlsOptions};
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_trust::{PemError, Roots, parse_certificates};
-use rustls::crypto::ring::default_provider;
 use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys};
 use rustls_pki_types::PrivateKeyDer;
@@ -73,7 +72,7 @@ fn validate_client_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
         return Some(FieldProblem::new("tls.key", unsupported_key_message));
     };
 
-    match CertifiedKey::from_der(chain, key, &default_provider()) {
+    match CertifiedKey::from_der(chain, key, &hyperverge_trust::crypto_provider()) {
         Ok(_) => None,
         Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => Some(FieldProblem::new(
             "tls.key",

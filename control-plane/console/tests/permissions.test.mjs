@@ -1,11 +1,12 @@
-// Tests for the permission checks. Vite loads the modules, because Node 20 can't import TypeScript.
+// Tests for the permission checks.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runnerImport } from "vite";
-
-const { showsPasswordFields, mayManageUser, mayRotateSecret, mayTakeOverToken } = (
-  await runnerImport("./src/auth/permissions.ts")
-).module;
+import {
+  showsPasswordFields,
+  mayManageUser,
+  mayRotateSecret,
+  mayTakeOverToken,
+} from "../src/auth/permissions.ts";
 
 test("only an owner can manage another owner", () => {
   const owner = { id: "2", role: "owner" };

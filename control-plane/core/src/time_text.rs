@@ -31,7 +31,7 @@ pub fn format_utc_with_seconds(at: Timestamp) -> String {
 fn format_in_zone(at: Timestamp, zone: &TimeZone, pattern: &str) -> String {
     let utc = hyperverge_protocol::date::utc(at.as_millis());
     // Zoned times end just before 9999-12-31, which certificates use to mean "never".
-    let Ok(zoned) = utc.to_zoned(TimeZone::UTC) else {
+    let Ok(zoned) = utc.to_zoned_datetime(TimeZone::UTC) else {
         return format!("{} UTC", utc.strftime(pattern));
     };
     let local = zoned.with_time_zone(zone.clone());

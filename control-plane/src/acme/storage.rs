@@ -45,7 +45,7 @@ impl IssuedCertificate {
             CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().ok()?;
         let validity = validity(chain.first()?)?;
         let private_key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?;
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = hyperverge_trust::crypto_provider();
         let key = Arc::new(CertifiedKey::from_der(chain, private_key, &provider).ok()?);
         Some(Self { pem, key, validity })
     }

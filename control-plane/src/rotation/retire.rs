@@ -10,6 +10,19 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, Tx};
 
+fn advice(kind: KeyKind) -> impl Iterator<Item = &'static str> {
+    let specific = match kind {
+        KeyKind::Wrapping => Some(crate::backup::commands::NEW_PASSPHRASE_ADVICE),
+        KeyKind::Link => Some(
+            "The self-signed certificate's fingerprint changes. Print it with the `fingerprint` \
+             command, and give it to the CLIs and scripts that pin the old one.",
+        ),
+        _ => None,
+    };
+    std::iter::once("Make a new backup, because earlier backups contain the retired key.")
+        .chain(specific)
+}
+
 pub(super) async fn retire(
     store: &Store,
     settings: &Settings,
@@ -82,17 +95,7 @@ pub(super) async fn retire(
             "Deleted the old key from {files}. Any remaining copies are no longer accepted."
         ));
     }
-    lines.push("Make a new backup, because earlier backups contain the retired key.".into());
-    if kind == KeyKind::Wrapping {
-        lines.push(crate::backup::commands::NEW_PASSPHRASE_ADVICE.into());
-    }
-    if kind == KeyKind::Link {
-        lines.push(
-            "The self-signed certificate's fingerprint changes. Print it with the \
-             `fingerprint` command, and give it to the CLIs and scripts that pin the old one."
-                .into(),
-        );
-    }
+    lines.extend(advice(kind).map(str::to_owned));
     Ok(lines)
 }
 

@@ -91,7 +91,7 @@ fn connect_address(listen_address: SocketAddr) -> SocketAddr {
 }
 
 fn connector() -> Result<TlsConnector, ProbeError> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let config = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?
         .dangerous()

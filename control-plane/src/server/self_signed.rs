@@ -59,7 +59,7 @@ impl SelfSigned {
         real: Option<Arc<dyn ResolvesServerCert>>,
         other_protocols: &[&[u8]],
     ) -> TlsAcceptor {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(hyperverge_trust::crypto_provider());
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .expect("ring supports the default versions")
@@ -105,7 +105,7 @@ impl DerivedCertificate {
         let certificate = sign(&DeterministicSigner { key, point }).expect("constant parameters");
         let fingerprint = Fingerprint::from_certificate(&certificate);
 
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = hyperverge_trust::crypto_provider();
         let key =
             CertifiedKey::from_der(vec![certificate], PrivateKeyDer::Sec1(sec1.into()), &provider);
         Self { seed, key: Arc::new(key.expect("a valid P-256 key")), fingerprint }

@@ -161,7 +161,7 @@ fn load_key_pair(cert_path: &str, key_path: &str) -> Result<Arc<CertifiedKey>, T
         }
     };
 
-    let provider = rustls::crypto::ring::default_provider();
+    let provider = hyperverge_trust::crypto_provider();
     CertifiedKey::from_der(chain, key, &provider).map(Arc::new).map_err(|error| match error {
         rustls::Error::InconsistentKeys(_) => TlsError::KeyMismatch,
         other => TlsError::InvalidKeyPair(other),

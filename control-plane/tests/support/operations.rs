@@ -105,6 +105,10 @@ fn setup_cases() -> Vec<RouteCase> {
     ]
 }
 
+fn precaution_body() -> Value {
+    json!({ "precaution": "copy" })
+}
+
 fn incident_cases() -> Vec<RouteCase> {
     use Role::{Admin, Editor, Viewer};
     let get = Method::GET;
@@ -128,13 +132,7 @@ fn incident_cases() -> Vec<RouteCase> {
         case(get.clone(), "/api/v1/readiness", Admin, no_body, 200),
         // The fixture's organisations don't administer the installation.
         case(post.clone(), "/api/v1/backups/passphrase", Role::Owner, no_body, 403),
-        case(
-            post.clone(),
-            "/api/v1/backups/confirm",
-            Role::Owner,
-            || json!({ "precaution": "copy" }),
-            403,
-        ),
+        case(post.clone(), "/api/v1/backups/confirm", Role::Owner, precaution_body, 403),
         case(get.clone(), "/api/v1/organisation/smtp", Admin, no_body, 200),
         // The fixture's configuration sets an SMTP server.
         case(Method::PUT, "/api/v1/organisation/smtp", Role::Owner, smtp_body, 409),

@@ -13,7 +13,7 @@ use tokio_rustls::TlsAcceptor;
 
 fn acceptor(identity: &CertifiedKey<KeyPair>) -> TlsAcceptor {
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(identity.signing_key.serialize_der()));
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()

@@ -39,7 +39,7 @@ pub fn normalise_pem(pem: &[u8]) -> Vec<u8> {
     let text: String =
         bytes.map(|byte| if byte.is_ascii() { char::from(*byte) } else { '\n' }).collect();
     let text = text.replace("-----BEGIN", "\n-----BEGIN");
-    text.lines().flat_map(|line| line.trim().bytes().chain([b'\n'])).collect()
+    text.lines().flat_map(|line| line.trim().bytes().chain(*b"\n")).collect()
 }
 
 /// Parses all certificates in `pem`. Returns `None` if any is malformed, or if there are none or

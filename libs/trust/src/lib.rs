@@ -15,3 +15,9 @@ pub use explain::TlsProblem;
 pub use fingerprint::{Fingerprint, InvalidFingerprint};
 pub use roots::Roots;
 pub use verifier::Verifier;
+
+/// Returns the cryptography for every TLS connection.
+#[expect(deprecated, reason = "ring lacks post-quantum key exchange, so checks add their own")]
+pub fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}

@@ -19,7 +19,7 @@ pub struct Verifier {
 
 impl Verifier {
     pub fn new(roots: Arc<Roots>) -> Self {
-        Self { roots, pin: None, provider: Arc::new(crypto::ring::default_provider()) }
+        Self { roots, pin: None, provider: Arc::new(crate::crypto_provider()) }
     }
 
     /// Also accepts the certificate with this fingerprint, whatever its names and validity period.

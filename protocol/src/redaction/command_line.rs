@@ -45,14 +45,13 @@ pub(super) fn redact_command_line(line: &str) -> String {
         let word = part.trim_end();
         let follows_short_option =
             !word.is_empty() && password_option.take_if(|(_, name)| *name == previous).is_some();
+        let follows_long_option = is_secret_option(previous) && !word.starts_with('-');
+        let follows_sql_keyword = mentions_password
+            && word.starts_with('\'')
+            && SQL_KEYWORDS.iter().any(|keyword| previous.eq_ignore_ascii_case(keyword));
         let secret_start = if word.is_empty() {
             None
-        } else if follows_short_option || (is_secret_option(previous) && !word.starts_with('-')) {
-            Some(0)
-        } else if word.starts_with('\'')
-            && SQL_KEYWORDS.iter().any(|keyword| previous.eq_ignore_ascii_case(keyword))
-            && mentions_password
-        {
+        } else if follows_short_option || follows_long_option || follows_sql_keyword {
             Some(0)
         } else if let Some((_, separator)) = user_separator
             && USER_OPTIONS.contains(&previous)

@@ -52,7 +52,7 @@ enum Command {
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // This only fails if a provider is already installed, which is fine.
-    let _installed = rustls::crypto::ring::default_provider().install_default();
+    let _installed = hyperverge_trust::crypto_provider().install_default();
     let result = match &arguments.command {
         Command::Campaign(arguments) => cases::run(arguments),
         Command::Floor(arguments) => baseline::run(arguments),

@@ -22,11 +22,12 @@ pub(crate) fn target() -> Target {
     let run = move |input: &[u8]| {
         let Some((monitor_index, certificate)) = input.split_first() else { return false };
         let chain = CertifiedKey::new(vec![certificate.to_vec().into()], Arc::clone(&key));
-        let config = rustls::ServerConfig::builder_with_provider(ring::default_provider().into())
-            .with_safe_default_protocol_versions()
-            .expect("versions")
-            .with_no_client_auth()
-            .with_cert_resolver(Arc::new(SingleCertAndKey::from(chain)));
+        let config =
+            rustls::ServerConfig::builder_with_provider(hyperverge_trust::crypto_provider().into())
+                .with_safe_default_protocol_versions()
+                .expect("versions")
+                .with_no_client_auth()
+                .with_cert_resolver(Arc::new(SingleCertAndKey::from(chain)));
         let acceptor = TlsAcceptor::from(Arc::new(config));
         checks.run(*monitor_index, async { drop(acceptor.accept(accept(&listener).await).await) })
     };

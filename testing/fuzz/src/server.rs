@@ -56,7 +56,7 @@ impl CheckRunner {
         // Restrict ports and DNS so that a response can't redirect a check to another server. The
         // fuzzing campaign also runs without network access.
         let mut settings = ProbeSettings { egress, ..ProbeSettings::default() };
-        settings.rules.ports = vec![server.port()..=server.port()];
+        settings.rules.ports = std::iter::once(server.port()..=server.port()).collect();
         settings.resolver = Some(std::sync::Arc::new(FailingResolver));
         let context = ProbeContext::new(settings).expect("a context");
 

@@ -22,7 +22,6 @@ class Browser:
             "EMAIL": OWNER_CREDENTIALS["email"],
             "PASSWORD": OWNER_CREDENTIALS["password"],
             "MODULES": str(REPO_ROOT / "control-plane/console"),
-            "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
         }
         self.case = case
         command = ["node", str(REPO_ROOT / "testing/scenarios/console" / script)]

@@ -3,7 +3,6 @@
 Usage: `python3 -m harness.hosts [PART…]`
 """
 
-import os
 import re
 import sys
 import time
@@ -86,7 +85,6 @@ def set_up_in_browser(host: Host, setup_url: re.Match[str]) -> Api:
     variables |= {
         "EMAIL": OWNER_CREDENTIALS["email"],
         "PASSWORD": OWNER_CREDENTIALS["password"],
-        "PATH": f"{REPO_ROOT}/.test/node/bin:{os.environ['PATH']}",
     }
     started_at = time.monotonic()
     run(

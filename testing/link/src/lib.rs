@@ -39,7 +39,7 @@ pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
     let spki = [&SPKI_PREFIX[..], key.verifying_key().as_bytes()].concat();
     let certified_key = Arc::new(CertifiedKey::new(vec![CertificateDer::from(spki)], signer));
 
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3")
@@ -83,7 +83,7 @@ impl ClientCertVerifier for AnyKeyVerifier {
         cert: &CertificateDer<'_>,
         dss: &rustls::DigitallySignedStruct,
     ) -> Result<rustls::client::danger::HandshakeSignatureValid, rustls::Error> {
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = hyperverge_trust::crypto_provider();
         rustls::crypto::verify_tls13_signature_with_raw_key(
             message,
             &SubjectPublicKeyInfoDer::from(cert.as_ref()),

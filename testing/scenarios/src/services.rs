@@ -36,7 +36,7 @@ const SERVICES: [(&str, &str); 4] = [
 impl Services {
     /// Starts the three control plane services.
     pub async fn start() -> Result<Self> {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let dir = tempfile::Builder::new().prefix("hyperverge-services-").tempdir()?;
         let mut workspace = FleetConfig::new(environment::binaries()?, dir.path().to_owned());
         let database = ScratchDatabase::create(&mut workspace).await?;

@@ -141,7 +141,8 @@ pub fn start_tls_server(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> 
     let certified_key = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
     let key =
         PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
-    let config = ServerConfig::builder()
+    let config = ServerConfig::builder_with_provider(hyperverge_trust::crypto_provider().into())
+        .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(vec![certified_key.cert.der().clone()], key)
         .context("a certificate and its key")?;

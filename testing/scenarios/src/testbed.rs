@@ -84,7 +84,7 @@ pub struct Testbed {
 impl Testbed {
     /// Starts all processes, registers an owner and enrols the agents.
     pub async fn start(setup: TestbedConfig) -> Result<Self> {
-        rustls::crypto::ring::default_provider().install_default().ok();
+        hyperverge_trust::crypto_provider().install_default().ok();
         let dir = tempfile::Builder::new().prefix("hyperverge-e2e-").tempdir()?;
         let receiver = Receiver::start(&dir.path().join("receiver")).await?;
         let mut workspace = build_workspace(&setup, dir.path())?;

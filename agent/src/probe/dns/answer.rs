@@ -496,7 +496,7 @@ mod tests {
             let records = vec![
                 cname_record("www.example.test.", "w.example.test."),
                 record("w.example.test.", RData::MX(MX::new(10, exchange))),
-                record("w.example.test.", RData::TXT(TXT::from_bytes(vec![b"a\0b", b"c"]))),
+                record("w.example.test.", RData::TXT(TXT::try_new([&b"a\0b"[..], b"c"].into_iter()).expect("a text"))),
                 a_record("mail.www.example.test.", 7),
             ];
             let mut bytes = encode_response(&request, records, |_| {});

@@ -10,7 +10,7 @@ use super::cache::{self, DigestCache};
 use crate::probe::limits;
 use p521::ecdsa::signature::hazmat::PrehashVerifier;
 use rustls::SignatureScheme;
-use rustls::crypto::{WebPkiSupportedAlgorithms, ring};
+use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls_pki_types::{
     AlgorithmIdentifier, InvalidSignature, SignatureVerificationAlgorithm, alg_id,
 };
@@ -23,7 +23,7 @@ type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 pub(super) fn supported() -> WebPkiSupportedAlgorithms {
     // rustls needs `'static` slices, so build and leak them only once.
     static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::new(|| {
-        let defaults = ring::default_provider().signature_verification_algorithms;
+        let defaults = hyperverge_trust::crypto_provider().signature_verification_algorithms;
         let mut mapping: Vec<(SignatureScheme, &'static [Algorithm])> = defaults.mapping.to_vec();
         // Add P-521 to the existing schemes, because a TLS 1.2 scheme doesn't fix the curve.
         for (scheme, algorithms) in &mut mapping {

@@ -54,7 +54,7 @@ pub(super) struct SharedConfig {
 /// Returns a crypto provider that prefers AES-128 with SHA-256, as browsers do. Most CPUs
 /// accelerate this suite, and SHA-384 makes handshakes a few per cent slower.
 fn crypto_provider() -> CryptoProvider {
-    let mut provider = rustls::crypto::ring::default_provider();
+    let mut provider = hyperverge_trust::crypto_provider();
     provider.signature_verification_algorithms = algorithms::supported();
     provider.kx_groups = groups::supported();
     let preferred_suite = CipherSuite::TLS13_AES_128_GCM_SHA256;

@@ -9,12 +9,12 @@ use p521::elliptic_curve::Generate;
 use p521::elliptic_curve::sec1::ToSec1Point;
 use p521::{PublicKey, Sec1Point};
 use rand::rngs::SysRng;
-use rustls::crypto::{ActiveKeyExchange, GetRandomFailed, SharedSecret, SupportedKxGroup, ring};
+use rustls::crypto::{ActiveKeyExchange, GetRandomFailed, SharedSecret, SupportedKxGroup};
 use rustls::ffdhe_groups::FfdheGroup;
 use rustls::{Error, NamedGroup, PeerMisbehaved};
 
 pub(in crate::probe) fn supported() -> Vec<&'static dyn SupportedKxGroup> {
-    let mut groups = ring::default_provider().kx_groups;
+    let mut groups = hyperverge_trust::crypto_provider().kx_groups;
     groups.push(&Secp521r1);
     groups
 }

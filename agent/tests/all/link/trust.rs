@@ -28,7 +28,7 @@ async fn serve(ca: &CertifiedIssuer<'static, KeyPair>) -> u16 {
     let leaf = params.signed_by(&key, ca).expect("a certificate");
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.serialize_der()));
 
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")

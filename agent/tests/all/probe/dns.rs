@@ -139,7 +139,8 @@ async fn truncated_response_retries_over_tcp() {
     let large_response = |query: &[u8]| {
         vec![length_prefixed(&dns_response(query, |message| {
             let owner = message.queries[0].name().clone();
-            let text = RData::TXT(TXT::new(vec!["x".repeat(200); 300]));
+            let text =
+                RData::TXT(TXT::try_new(std::iter::repeat_n([b'x'; 200], 300)).expect("a text"));
             message.answers = vec![Record::from_rdata(owner, 1, text)];
         }))]
     };

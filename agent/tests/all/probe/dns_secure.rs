@@ -61,7 +61,7 @@ impl Behaviour {
             })),
             Self::TxtRecord => Some(dns_response(query, |message| {
                 let owner = message.queries[0].name().clone();
-                let text = RData::TXT(TXT::new(vec!["v=1".to_owned()]));
+                let text = RData::TXT(TXT::try_from("v=1".to_owned()).expect("a text"));
                 message.answers = vec![Record::from_rdata(owner, 77, text)];
             })),
             _ => Some(dns_response(query, |_| {})),
@@ -201,7 +201,7 @@ fn start_doq_server_with(
 ) -> Endpoint {
     let (certificate, key) = ca.issue(leaf_params(&[HOST]));
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("a key");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")

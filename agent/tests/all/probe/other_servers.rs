@@ -10,7 +10,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
 #[tokio::test]
 async fn postgres_check_rejects_mysql_greeting() {
-    for length in [b'I', b'R'] {
+    for length in *b"IR" {
         let server = Server::spawn(move |mut stream| async move {
             stream
                 .write_all(&[&[length], &b"\0\0\0\x0a8.4.2\0abcdefgh"[..]].concat())

@@ -127,7 +127,7 @@ async fn server_name_overrides_target_host() {
 
 /// Returns an acceptor that requires a client certificate issued by `ca`.
 fn mtls_acceptor(ca: &TestCa, version: &'static SupportedProtocolVersion) -> TlsAcceptor {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let mut roots = RootCertStore::empty();
     roots.add(ca.der()).expect("a root");
     let verifier =

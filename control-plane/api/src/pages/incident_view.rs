@@ -12,7 +12,7 @@ use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::notification::Message;
 use hyperverge_control_core::notification::limits::MAX_NOTICE_MEMBERS;
 use hyperverge_control_services::notify::ActionTicket;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The form or result that a page shows above the incident's details.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -87,7 +87,7 @@ pub(super) fn incident_page(link: &ResolvedLink, token: &str, view: View) -> Res
     render_page(status, &format!("{title}: {}", link.incident.subject_name), &body)
 }
 
-fn action_form(view: View) -> Markup {
+fn action_form(view: View) -> Html {
     let button_label = match view {
         View::AcknowledgeForm => "Acknowledge",
         View::SilenceForm => "Silence",
@@ -112,7 +112,7 @@ fn action_form(view: View) -> Markup {
     }
 }
 
-fn details(message: &Message) -> Markup {
+fn details(message: &Message) -> Html {
     html! {
         dl {
             @for fact in message.unlinked_facts() {
@@ -129,7 +129,7 @@ fn details(message: &Message) -> Markup {
 
 /// Lists the monitors that the action covers if there are several, and counts the rest of their
 /// group.
-fn describe_coverage(link: &ResolvedLink) -> Markup {
+fn describe_coverage(link: &ResolvedLink) -> Html {
     let count = link.open_incidents.len();
     let listed = link.open_incidents.iter().take(MAX_NOTICE_MEMBERS);
     let names: Vec<&str> = listed.map(|incident| incident.subject_name.as_str()).collect();
@@ -149,7 +149,7 @@ fn describe_coverage(link: &ResolvedLink) -> Markup {
     }
 }
 
-fn next_steps(link: &ResolvedLink, token: &str, view: View) -> Markup {
+fn next_steps(link: &ResolvedLink, token: &str, view: View) -> Html {
     let action_url = |action: &str| format!("{}/{action}/{token}", crate::base_path());
     let needs_acknowledgement =
         link.incident.state == IncidentState::Open && view != View::Acknowledged;

@@ -10,12 +10,12 @@ use crate::Api;
 use crate::limits::MAX_FORM_BYTES;
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use hyperverge_control_services::theme::DESIGN_TOKENS;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 const STYLESHEET: &str = include_str!("pages.css");
 
@@ -33,7 +33,7 @@ async fn serve_stylesheet() -> impl IntoResponse {
 }
 
 /// Renders a complete HTML page. Interpolated values are escaped.
-fn render_page(status: StatusCode, title: &str, body: &Markup) -> Response {
+fn render_page(status: StatusCode, title: &str, body: &Html) -> Response {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -48,5 +48,5 @@ fn render_page(status: StatusCode, title: &str, body: &Markup) -> Response {
             body { main { (body) } }
         }
     };
-    (status, Html(page.into_string())).into_response()
+    (status, axum::response::Html(page.into_string())).into_response()
 }

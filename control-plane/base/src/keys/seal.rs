@@ -81,7 +81,7 @@ fn keyed_hash(key: &Seed, purpose: &[u8], plaintext: &[u8]) -> [u8; 32] {
 pub fn encrypt(key: &[u8; 32], aad: &[u8], plaintext: &[u8], rng: &mut impl CryptoRng) -> Vec<u8> {
     let nonce: [u8; NONCE_BYTES] = rng.random();
     let ciphertext = XChaCha20Poly1305::new(key.into())
-        .encrypt(XNonce::from_slice(&nonce), Payload { msg: plaintext, aad })
+        .encrypt(&XNonce::from(nonce), Payload { msg: plaintext, aad })
         .expect("the cipher refuses only more than 256 GiB");
     [&[SCHEME_VERSION], nonce.as_slice(), &ciphertext].concat()
 }
@@ -89,9 +89,9 @@ pub fn encrypt(key: &[u8; 32], aad: &[u8], plaintext: &[u8], rng: &mut impl Cryp
 pub fn decrypt(key: &[u8; 32], aad: &[u8], encrypted: &[u8]) -> Result<Vec<u8>, DecryptError> {
     let rest = encrypted.strip_prefix(&[SCHEME_VERSION]).ok_or(DecryptError::UnknownScheme)?;
     let (nonce, ciphertext) =
-        rest.split_at_checked(NONCE_BYTES).ok_or(DecryptError::AuthenticationFailed)?;
+        rest.split_first_chunk::<NONCE_BYTES>().ok_or(DecryptError::AuthenticationFailed)?;
     XChaCha20Poly1305::new(key.into())
-        .decrypt(XNonce::from_slice(nonce), Payload { msg: ciphertext, aad })
+        .decrypt(&XNonce::from(*nonce), Payload { msg: ciphertext, aad })
         .map_err(|_| DecryptError::AuthenticationFailed)
 }
 

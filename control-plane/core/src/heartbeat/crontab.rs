@@ -120,9 +120,7 @@ impl Crontab {
 
     /// Returns the first matching wall clock time at or after `from`.
     fn next_local_match(&self, from: DateTime) -> Option<DateTime> {
-        // Convert through a string, because croner depends on a different version of jiff.
-        let from: croner_jiff::civil::DateTime = from.to_string().parse().ok()?;
-        self.pattern.find_next_occurrence(&from, true).ok()?.to_string().parse().ok()
+        self.pattern.find_next_occurrence(&from, true).ok()
     }
 }
 

@@ -53,7 +53,6 @@ string_enum!(
     Friday = "friday",
     Saturday = "saturday",
     Sunday = "sunday",
-
 );
 
 impl Day {

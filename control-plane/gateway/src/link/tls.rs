@@ -34,7 +34,7 @@ pub enum TlsSetupError {
 /// Builds a TLS configuration that presents the gateway's public key and accepts any client that
 /// proves possession of an Ed25519 key.
 pub(super) fn server_config(keys: &Keys) -> Result<rustls::ServerConfig, TlsSetupError> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     certified_key(&keys.link_key())?;
 
     let mut config = rustls::ServerConfig::builder_with_provider(provider.clone())

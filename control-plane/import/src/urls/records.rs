@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-pub(super) const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
+pub(super) const DELIMITERS: [u8; 4] = *b"\t;,|";
 /// Maximum number of columns that are read from a row.
 pub(super) const MAX_COLUMNS: usize = 1_000;
 

@@ -5,7 +5,7 @@
 //! verified by a custom crypto provider based on `ed25519-dalek`, because the library's built-in
 //! provider also includes RSA and older curves.
 
-use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
+use ed25519_dalek::{Signature, SigningKey, VerifyingKey};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::Role;

@@ -7,7 +7,7 @@ use super::text::{
 use crate::theme::inline_css_vars;
 use crate::theme::mail::{HtmlEmail, Tone, render_list};
 use hyperverge_control_core::objective::ObjectiveStatus;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Maximum number of SLOs listed in an email. Missed SLOs are listed first.
 const MAX_LISTED_OBJECTIVES: usize = 20;
@@ -101,7 +101,7 @@ fn format_achieved(report: &Report, objective: &ReportObjective) -> String {
     format!("{}{coverage}", format_percent(objective.budget.achieved))
 }
 
-fn status_badge(objective: &ReportObjective) -> Markup {
+fn status_badge(objective: &ReportObjective) -> Html {
     let status = &objective.budget.status;
     let colours = inline_css_vars(if status.is(ObjectiveStatus::Met) {
         "background:var(--up-ground);color:var(--up)"

@@ -8,7 +8,7 @@ use hyperverge_control_core::status_page::{
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::format_elapsed;
 use hyperverge_protocol::date::utc;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Width of one day including its gap, in SVG units.
 pub(super) const DAY_WIDTH: usize = 10;
@@ -17,7 +17,7 @@ const HEIGHT: f64 = 44.0;
 const MIN_HEIGHT_RATIO: f64 = 0.35;
 
 /// Defines the mask drawn over every bar, with a rounded hole for each day.
-pub(super) fn render_mask() -> Markup {
+pub(super) fn render_mask() -> Html {
     let hole = |day: i64| format!("M{} 2q0-2 2-2h4q2 0 2 2v40q0 2-2 2h-4q-2 0-2-2z", day * 10 + 1);
     let holes: String = (0..HISTORY_DAYS).map(hole).collect();
     html! {
@@ -28,8 +28,8 @@ pub(super) fn render_mask() -> Markup {
 }
 
 /// Renders a component's uptime bar. Narrow screens show only the most recent half.
-pub(super) fn render(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
-    let Some(uptime) = component.uptime.map(format_percent) else { return Markup::default() };
+pub(super) fn render(status: &PageSnapshot, component: &ComponentStatus) -> Html {
+    let Some(uptime) = component.uptime.map(format_percent) else { return Html::default() };
     let now = status.generated_at;
     let period = describe_period(now - component.uptime_since.unwrap_or(now));
     let indexed_days: Vec<_> = component.days.iter().enumerate().collect();
@@ -65,7 +65,7 @@ fn describe_period(period: TimeDelta) -> String {
     }
 }
 
-fn render_day(index: usize, day: &DailyUptime) -> Markup {
+fn render_day(index: usize, day: &DailyUptime) -> Html {
     let block = |kind: &str, ratio: f64, label: &str| {
         let height = (HEIGHT * (MIN_HEIGHT_RATIO + (1.0 - MIN_HEIGHT_RATIO) * ratio)).round();
         html! {

@@ -3,9 +3,9 @@
 use super::html::{format_percent, render_timestamp};
 use hyperverge_control_core::status_page::ComponentStatus;
 use hyperverge_control_core::uptime::CorrectionKind;
-use maud::{Markup, html};
+use maud::{Html, html};
 
-pub(super) fn render(component: &ComponentStatus) -> Markup {
+pub(super) fn render(component: &ComponentStatus) -> Html {
     html! {
         @if !component.corrections.is_empty() {
             details class="corrections" {

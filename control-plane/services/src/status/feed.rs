@@ -8,7 +8,7 @@ use hyperverge_control_core::status_page::{
 };
 use hyperverge_control_core::time::{Micros, Timestamp};
 use hyperverge_control_core::time_text::format_utc;
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 
 pub(super) fn json(status: &PageSnapshot, times: &ResponseTimes) -> String {
@@ -140,7 +140,7 @@ fn updates_html(post: &Post) -> String {
     let content = html! {
         @for update in post.updates.iter().rev() {
             p { b { (update.label(post.kind)) } " " (format_utc(update.at)) }
-            (PreEscaped(markdown::to_html(&update.text)))
+            (Html::from_already_escaped(markdown::to_html(&update.text)))
         }
     };
     // Markdown entities can decode to control characters, which XML does not allow.

@@ -7,14 +7,14 @@ use hyperverge_control_core::status_page::{
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::time_text::format_utc;
 use hyperverge_protocol::date::utc;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 pub(super) fn format_rfc3339(timestamp: Timestamp) -> String {
     format!("{:.0}Z", utc(timestamp.as_millis()))
 }
 
 /// Renders a `<time>` element in UTC. The page's script converts it to the visitor's time zone.
-pub(super) fn render_timestamp(time: Timestamp) -> Markup {
+pub(super) fn render_timestamp(time: Timestamp) -> Html {
     html! { time datetime=(format_rfc3339(time)) { (format_utc(time)) } }
 }
 
@@ -44,7 +44,7 @@ pub(super) fn render_page(
                 title { (headline) " · " (title) }
                 link rel="icon" href="data:,";
                 link rel="stylesheet" href="status.css";
-                @if let Some(rules) = policy::brand_css(&page.appearance) { style { (PreEscaped(rules)) } }
+                @if let Some(rules) = policy::brand_css(&page.appearance) { style { (Html::from_already_escaped(rules)) } }
                 link rel="alternate" type="application/atom+xml" title=(title) href=(format!("{name}.atom"));
                 script src="status.js" defer {}
             }
@@ -81,7 +81,7 @@ pub(super) fn render_page(
 /// Renders the page header. Links use `target="_top"` so that they navigate out of an embedding
 /// frame. The subscribe link is relative so that it works through any proxy, and exported copies
 /// of the page use the absolute URL in `data-href` instead.
-fn render_header(page: &StatusPage, public_url: &str) -> Markup {
+fn render_header(page: &StatusPage, public_url: &str) -> Html {
     html! {
         header {
             span { @if let Some(logo) = &page.appearance.logo { img src=(logo) alt=""; } (page.title) }
@@ -94,7 +94,7 @@ fn render_header(page: &StatusPage, public_url: &str) -> Markup {
     }
 }
 
-fn state_icon(state: ComponentState) -> Markup {
+fn state_icon(state: ComponentState) -> Html {
     let shape = match state {
         ComponentState::Up => "M8 13l3 3 6-7",
         ComponentState::Degraded => "M7 12q2.5-4 5 0t5 0",
@@ -106,7 +106,7 @@ fn state_icon(state: ComponentState) -> Markup {
     html! { svg class={ "mark " (state) } viewBox="0 0 24 24" aria-hidden="true" { circle cx="12" cy="12" r="11" {} path d=(shape) {} } }
 }
 
-fn render_component(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
+fn render_component(status: &PageSnapshot, component: &ComponentStatus) -> Html {
     html! {
         div class="part" { b { (component.name) } span class={ "state " (component.state) } { (state_icon(component.state)) (component.state.label()) } }
         (bar::render(status, component))

@@ -2,17 +2,17 @@
 
 use super::bar::DAY_WIDTH;
 use hyperverge_control_core::status_page::{ComponentStatus, HISTORY_DAYS, PageSnapshot, Post};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Maximum number of posts listed in a day's tooltip.
 const MAX_TOOLTIP_POSTS: usize = 5;
 
 /// Renders the markers as an overlay for mouse and touch users. Keyboard and screen reader users
 /// reach the posts through the post lists instead.
-pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
+pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus) -> Html {
     let posts: Vec<_> = status.posts_for_component(component).collect();
     if posts.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
 
     let posts_for_day = |day: i64| -> (i64, Vec<&Post>) {
@@ -31,8 +31,8 @@ pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus)
     }
 }
 
-fn render_marker(first_day: i64, day_count: usize, posts: &[&Post]) -> Markup {
-    let Some(first) = posts.first() else { return Markup::default() };
+fn render_marker(first_day: i64, day_count: usize, posts: &[&Post]) -> Html {
+    let Some(first) = posts.first() else { return Html::default() };
     let titles: Vec<&str> = posts.iter().map(|post| post.title.as_str()).collect();
     let x = usize::try_from(first_day).unwrap_or(0) * DAY_WIDTH;
     let width = day_count * DAY_WIDTH;

@@ -4,10 +4,10 @@ use super::html::render_timestamp;
 use hyperverge_control_core::status_page::{Impact, Post, PostKind, Update, markdown};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::time_text::format_elapsed;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 /// Renders an ongoing post in full, with the latest update first.
-pub(super) fn render_ongoing(post: &Post) -> Markup {
+pub(super) fn render_ongoing(post: &Post) -> Html {
     html! {
         article class={ "card " (post.kind) @if post.impact() == Some(Impact::Degraded) { " degraded" } } id={ "post-" (post.id) } {
             div class="head" {
@@ -24,11 +24,11 @@ pub(super) fn render_ongoing(post: &Post) -> Markup {
 }
 
 /// Renders a list of scheduled or past posts, each of which expands to show its updates.
-pub(super) fn render_list(heading: &str, posts: &[Post], now: Timestamp) -> Markup {
+pub(super) fn render_list(heading: &str, posts: &[Post], now: Timestamp) -> Html {
     html! { section { h2 { (heading) } ul class="card" { @for post in posts { li { (render_collapsed(post, now)) } } } } }
 }
 
-fn render_collapsed(post: &Post, now: Timestamp) -> Markup {
+fn render_collapsed(post: &Post, now: Timestamp) -> Html {
     let is_cancelled = post.is_cancelled();
     let end = post.ended_at(now).filter(|_| !is_cancelled).or(post.ends_at);
     let is_maintenance = post.kind == PostKind::Maintenance;
@@ -53,15 +53,15 @@ fn render_collapsed(post: &Post, now: Timestamp) -> Markup {
     }
 }
 
-fn render_affected_components(post: &Post) -> Markup {
+fn render_affected_components(post: &Post) -> Html {
     html! { @if !post.components.is_empty() { " · " (post.components.join(", ")) } }
 }
 
-fn render_update(update: &Update, kind: PostKind) -> Markup {
+fn render_update(update: &Update, kind: PostKind) -> Html {
     html! {
         div class="update" {
             p { b { (update.label(kind)) } " " (render_timestamp(update.at)) }
-            (PreEscaped(markdown::to_html(&update.text)))
+            (Html::from_already_escaped(markdown::to_html(&update.text)))
         }
     }
 }

@@ -9,7 +9,7 @@ use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::format_latency;
 use hyperverge_control_store::Store;
 use hyperverge_control_store::status_pages::StoredPage;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::time::Instant;
 use tracing::warn;
 
@@ -60,7 +60,7 @@ impl CachedResponseTimes {
     }
 }
 
-pub(super) fn render_section(page: &StatusPage, times: &ResponseTimes) -> Markup {
+pub(super) fn render_section(page: &StatusPage, times: &ResponseTimes) -> Html {
     let components = page.components().filter_map(|component| times.get_key_value(&component.name));
     html! {
         @if !times.is_empty() {
@@ -73,7 +73,7 @@ pub(super) fn render_section(page: &StatusPage, times: &ResponseTimes) -> Markup
 }
 
 /// Renders one chart per region, all on the same zero-based scale.
-fn render_charts(regions: &[RegionResponseTimes]) -> Markup {
+fn render_charts(regions: &[RegionResponseTimes]) -> Html {
     let samples = regions.iter().flat_map(|region| region.half_hour_medians.iter().flatten());
     let max_latency = samples.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
     html! {
@@ -89,7 +89,7 @@ fn render_charts(regions: &[RegionResponseTimes]) -> Markup {
 }
 
 /// Renders a sparkline, leaving a gap for each half hour without a successful check.
-fn render_chart(points: &[Option<Micros>], max: Micros) -> Markup {
+fn render_chart(points: &[Option<Micros>], max: Micros) -> Html {
     let mut line = String::new();
     let mut area = String::new();
     let indexed_points: Vec<_> = points.iter().enumerate().collect();

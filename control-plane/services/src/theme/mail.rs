@@ -1,7 +1,7 @@
 //! Building blocks for HTML emails, using tables and inline styles with no external resources.
 
 use super::inline_css_vars;
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 const FONT_STYLE: &str = "font:15px/1.5 -apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif;\
                     color:var(--text);word-break:break-word";
@@ -51,7 +51,7 @@ pub struct HtmlEmail<'a> {
     /// A short caption shown above the title.
     pub label: &'a str,
     pub title: &'a str,
-    pub body: Markup,
+    pub body: Html,
     /// Explains why the recipient is receiving the email.
     pub footer: &'a str,
 }
@@ -77,7 +77,7 @@ impl HtmlEmail<'_> {
         page.into_string()
     }
 
-    fn content_column(&self) -> Markup {
+    fn content_column(&self) -> Html {
         let card = html! {
             tr { td style={ "padding:20px 24px;" (self.tone.style()) } {
                 div style="font-size:13px;font-weight:700;letter-spacing:.04em" { (self.label) }
@@ -96,12 +96,12 @@ impl HtmlEmail<'_> {
     }
 }
 
-fn layout_table(style: &str, rows: &Markup) -> Markup {
+fn layout_table(style: &str, rows: &Html) -> Html {
     html! { table role="presentation" width="100%" cellpadding="0" cellspacing="0" style=(inline_css_vars(style)) { (rows) } }
 }
 
 /// Renders `(label, URL)` pairs as buttons, with the first styled as the primary action.
-pub fn buttons(links: &[(&str, String)]) -> Markup {
+pub fn buttons(links: &[(&str, String)]) -> Html {
     let primary = "background:var(--accent);color:var(--on-accent);border:1px solid var(--accent)";
     let secondary = "color:var(--text);border:1px solid var(--line-field)";
     html! {
@@ -116,7 +116,7 @@ pub fn buttons(links: &[(&str, String)]) -> Markup {
 }
 
 /// Renders a table with one row per `(label, value)` pair.
-pub fn details_table<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
+pub fn details_table<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Html {
     let label_style = inline_css_vars(&format!("{CELL_STYLE};{LABEL_STYLE}"));
     let value_style = inline_css_vars(CELL_STYLE);
     html! {
@@ -132,7 +132,7 @@ pub fn details_table<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> 
 }
 
 /// Renders quoted output in a monospace font, with a heading.
-pub fn code_block(title: &str, text: &str) -> Markup {
+pub fn code_block(title: &str, text: &str) -> Html {
     html! {
         h2 style=(HEADING_STYLE) { (title) }
         div style=(inline_css_vars(CODE_STYLE)) { (text) }
@@ -140,7 +140,7 @@ pub fn code_block(title: &str, text: &str) -> Markup {
 }
 
 /// Renders a list with a heading, or nothing if `items` is empty.
-pub fn render_list(title: &str, items: &[impl maud::Render]) -> Markup {
+pub fn render_list(title: &str, items: &[impl maud::ToHtml]) -> Html {
     let style = inline_css_vars(CELL_STYLE);
     html! {
         @if !items.is_empty() {

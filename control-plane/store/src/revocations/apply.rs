@@ -39,6 +39,8 @@ impl CarryOver<'_> {
         let Credentials { users, api_tokens, agents, ping_keys, page_passwords, .. } = credentials;
         let user = |id: &UserId| ("person", id.to_string(), users[id].email.clone());
         let token = |id: &ApiTokenId| ("api-token", id.to_string(), api_tokens[id].name.clone());
+        let page =
+            |id| ("status-page", StatusPageId::to_string(id), page_passwords[id].name.clone());
         let agent = |id: &String| ("agent", id.clone(), agents[id].name.clone());
 
         let (action, (kind, id, name)) = match revocation {
@@ -47,8 +49,7 @@ impl CarryOver<'_> {
                 ("transferred", token(id))
             }
             Revocation::RevokeToken(id) => {
-                let now = self.restored.now().await?;
-                api_tokens::revoke(self.restored, organisation, *id, now).await?;
+                self.revoke_token(*id).await?;
                 ("revoked", token(id))
             }
             Revocation::RemoveUser(id) => {
@@ -68,10 +69,8 @@ impl CarryOver<'_> {
                 ("kept the owner role of", ("person", id.to_string(), self.keep_owner(*id).await?))
             }
             Revocation::RequireSecondFactor => {
-                second_factors::set_required(self.restored, organisation, true).await?;
-                let name = crate::organisations::name(self.restored, organisation).await?;
-                let id = organisation.to_string();
-                ("required 2FA for", ("organisation", id, name.unwrap_or_default()))
+                let name = self.require_second_factor().await?;
+                ("required 2FA for", ("organisation", organisation.to_string(), name))
             }
             Revocation::RevokeAgent(id) => {
                 let reason = "revoked before a backup was restored";
@@ -85,27 +84,20 @@ impl CarryOver<'_> {
             }
             Revocation::ReplacePingKey(id) => {
                 self.copy_ping_key(*id).await?;
-                (
-                    "kept the latest ping URL of",
-                    ("monitor", id.to_string(), ping_keys[id].name.clone()),
-                )
+                let name = ping_keys[id].name.clone();
+                ("kept the latest ping URL of", ("monitor", id.to_string(), name))
             }
             Revocation::ReplaceSigningKeys(id) => {
-                let action = if self.copy_signing_keys(*id).await? {
-                    "kept the latest signing secret of"
-                } else {
-                    "could not keep the latest signing secret of"
-                };
-                (action, ("channel", id.to_string(), credentials.signing_keys[id].name.clone()))
+                let name = credentials.signing_keys[id].name.clone();
+                (self.copy_signing_keys(*id).await?, ("channel", id.to_string(), name))
             }
             Revocation::ReplacePagePassword(id) => {
                 self.copy_page_password(*id).await?;
-                let name = page_passwords[id].name.clone();
-                ("kept the latest password of", ("status-page", id.to_string(), name))
+                ("kept the latest password of", page(id))
             }
             Revocation::RestrictPage(id, audience) => {
                 self.restrict_page(*id, audience).await?;
-                ("restricted", ("status-page", id.to_string(), page_passwords[id].name.clone()))
+                ("restricted", page(id))
             }
         };
 
@@ -132,6 +124,17 @@ impl CarryOver<'_> {
             identities::upsert(self.restored, &identity).await?;
         }
         Ok(())
+    }
+
+    async fn revoke_token(&mut self, id: ApiTokenId) -> Result<(), StoreError> {
+        let now = self.restored.now().await?;
+        api_tokens::revoke(self.restored, self.organisation, id, now).await.map(drop)
+    }
+
+    /// Returns the organisation's name.
+    async fn require_second_factor(&mut self) -> Result<String, StoreError> {
+        second_factors::set_required(self.restored, self.organisation, true).await?;
+        Ok(crate::organisations::name(self.restored, self.organisation).await?.unwrap_or_default())
     }
 
     async fn transfer_token(
@@ -225,8 +228,8 @@ impl CarryOver<'_> {
         self.restored.execute(UPDATE, values).await.map(drop)
     }
 
-    /// Returns `false` if the previous database's wrapping key is lost.
-    async fn copy_signing_keys(&mut self, id: ChannelId) -> Result<bool, StoreError> {
+    /// Returns the action to report. It fails if the previous database's wrapping key is lost.
+    async fn copy_signing_keys(&mut self, id: ChannelId) -> Result<&'static str, StoreError> {
         const SELECT: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
         const UPDATE: &str = "UPDATE channels SET sealed_secret = $3, sealed_signer = $4,
                 sealed_previous = $5, public_key = $6, previous_until = $7
@@ -236,7 +239,7 @@ impl CarryOver<'_> {
         let row = fetch_one(self.previous, SELECT, params![organisation, id]).await?;
         let secret_context = signing_secret_context(organisation, id);
         let Some(secret) = self.reencrypt(&secret_context, row.get("sealed_secret")?) else {
-            return Ok(false);
+            return Ok("could not keep the latest signing secret of");
         };
         let values = params![
             organisation,
@@ -247,7 +250,8 @@ impl CarryOver<'_> {
             row.get::<Option<String>>("public_key")?,
             row.get::<Option<Timestamp>>("previous_until")?,
         ];
-        Ok(self.restored.execute(UPDATE, values).await? == 1)
+        self.restored.execute(UPDATE, values).await?;
+        Ok("kept the latest signing secret of")
     }
 
     async fn restrict_page(

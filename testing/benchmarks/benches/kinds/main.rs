@@ -136,7 +136,7 @@ fn measure(case: &Case) -> [Duration; 2] {
 
 #[expect(clippy::print_stdout, reason = "a benchmark's figures are its output")]
 fn main() {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     let filters: Vec<String> =
         std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
     let cases = tcp_protocols::cases().into_iter().chain(datagrams::cases()).chain([

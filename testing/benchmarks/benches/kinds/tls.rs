@@ -20,12 +20,21 @@ pub(crate) fn case() -> Case {
     let key =
         PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified_key.signing_key.serialize_der()));
     let chain = vec![certified_key.cert.der().clone()];
-    let server = ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key);
+    let server = ServerConfig::builder_with_provider(hyperverge_trust::crypto_provider().into())
+        .with_safe_default_protocol_versions()
+        .expect("supported versions")
+        .with_no_client_auth()
+        .with_single_cert(chain, key);
     let port = serve(TlsAcceptor::from(Arc::new(server.expect("a certificate and its key"))));
 
     let mut roots = RootCertStore::empty();
     roots.add(certified_key.cert.der().clone()).expect("an authority");
-    let mut client = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let mut client =
+        ClientConfig::builder_with_provider(hyperverge_trust::crypto_provider().into())
+            .with_safe_default_protocol_versions()
+            .expect("supported versions")
+            .with_root_certificates(roots)
+            .with_no_client_auth();
     client.resumption = Resumption::disabled();
     let client = TlsConnector::from(Arc::new(client));
     let extra_fields =

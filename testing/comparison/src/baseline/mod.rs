@@ -169,7 +169,7 @@ fn tls_config(ca_file: &Path) -> anyhow::Result<ClientConfig> {
     }
 
     // Prefer the same cipher suite as the agent, which is also the cheapest.
-    let mut provider = rustls::crypto::ring::default_provider();
+    let mut provider = hyperverge_trust::crypto_provider();
     let preferred_suite = CipherSuite::TLS13_AES_128_GCM_SHA256;
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred_suite);
     let mut config = ClientConfig::builder_with_provider(Arc::new(provider))

@@ -218,9 +218,11 @@ fn serve(listener: TcpListener, tls: Option<Arc<ServerConfig>>, log: TimingLog) 
 fn tls_config(arguments: &Arguments) -> anyhow::Result<Arc<ServerConfig>> {
     let chain = CertificateDer::pem_file_iter(&arguments.certificate)?.collect::<Result<_, _>>()?;
     let key = PrivateKeyDer::from_pem_file(&arguments.key)?;
-    let mut config = ServerConfig::builder_with_protocol_versions(&[&rustls::version::TLS13])
-        .with_no_client_auth()
-        .with_single_cert(chain, key)?;
+    let mut config =
+        ServerConfig::builder_with_provider(hyperverge_trust::crypto_provider().into())
+            .with_protocol_versions(&[&rustls::version::TLS13])?
+            .with_no_client_auth()
+            .with_single_cert(chain, key)?;
     config.send_tls13_tickets = 0;
     Ok(Arc::new(config))
 }

@@ -22,7 +22,7 @@ const ENROLLMENT_FILE: &str = "state/enrollment.json";
 /// Unpacks `archive` and prepares its control plane and agents to run with the binaries under test,
 /// without starting them.
 pub async fn open(archive: &Path) -> Result<(Testbed, Recording)> {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     let dir = tempfile::Builder::new().prefix("hyperverge-e2e-").tempdir()?;
     unpack(archive, dir.path())?;
     let recording = read_recording_file(dir.path())?;

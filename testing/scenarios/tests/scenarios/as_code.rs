@@ -31,7 +31,7 @@ const ROUTE_YAML: &str =
 
 #[tokio::test(flavor = "multi_thread")]
 async fn apply_is_atomic_and_diff_detects_drift() -> Result<()> {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     let dir = tempfile::tempdir()?;
     let bin_dir = PathBuf::from(required_env("HYPERVERGE_TEST_BIN_DIR")?);
     let workspace = FleetConfig::new(Binaries::in_dir(&bin_dir)?, dir.path().to_owned());

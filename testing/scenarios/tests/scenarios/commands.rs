@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cli_explains_and_manages_incidents() -> Result<()> {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     let dir = tempfile::tempdir()?;
     let bin_dir = PathBuf::from(required_env("HYPERVERGE_TEST_BIN_DIR")?);
     let workspace = FleetConfig::new(Binaries::in_dir(&bin_dir)?, dir.path().to_owned());

@@ -53,7 +53,7 @@ async fn demo_alerts_on_slow_region_and_explains_flapping() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn generated_history_has_notifications_and_backup_uptime() -> Result<()> {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     let demo = Terminal::start().await?;
     let login = Login {
         email: demo.labelled_value("Login")?.to_owned(),

@@ -87,7 +87,7 @@ const LIFECYCLES: &[Lifecycle] = &[
 
 #[tokio::test(flavor = "multi_thread")]
 async fn resources_share_the_standard_verbs() -> Result<()> {
-    rustls::crypto::ring::default_provider().install_default().ok();
+    hyperverge_trust::crypto_provider().install_default().ok();
     let dir = tempfile::tempdir()?;
     let bin_dir = PathBuf::from(required_env("HYPERVERGE_TEST_BIN_DIR")?);
     let workspace = FleetConfig::new(Binaries::in_dir(&bin_dir)?, dir.path().to_owned());

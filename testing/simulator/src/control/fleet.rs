@@ -197,12 +197,12 @@ pub(super) fn plan_assignments(
         db.pacers.put(FIRST_CHECKS_PACER, pacer.clone());
     }
     let changed_agents = plan.affected_agents();
-    for agent in 0..topology.agents.len() {
+    for (agent, details) in topology.agents.iter().enumerate() {
         let needs_renewal = db
             .assignment_sets
             .get(&agent)
             .is_some_and(|set| now - Timestamp::from_millis(set.issued_at) >= RENEW_AFTER);
-        if needs_renewal || changed_agents.contains(topology.agents[agent].name.as_str()) {
+        if needs_renewal || changed_agents.contains(details.name.as_str()) {
             issue_assignment_set(db, agent, now);
             events.push(ControlEvent::AssignmentsChanged(agent));
         }

@@ -73,11 +73,11 @@ impl ControlPlane {
     /// Creates a control plane with the topology's monitors and no connected agents.
     pub fn new(topology: &Topology, alerting_enabled: bool) -> Self {
         let mut db = Database::default();
-        for monitor in 0..topology.monitors.len() {
+        for (monitor, details) in topology.monitors.iter().enumerate() {
             let verdict = Verdict::Unknown;
             let scope = None;
             let state = MonitorState {
-                monitor_id: topology.monitors[monitor].id,
+                monitor_id: details.id,
                 generation: 0,
                 verdict,
                 scope,

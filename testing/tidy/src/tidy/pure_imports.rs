@@ -11,7 +11,7 @@ const FORBIDDEN_PATTERNS: [(&str, &str); 15] = [
     ("HashSet", "use BTreeSet: its order is the same in every run"),
     ("SystemTime", "take the time as a parameter"),
     ("Timestamp::now", "take the time as a parameter"),
-    ("Zoned::now", "take the time as a parameter"),
+    ("ZonedDateTime::now", "take the time as a parameter"),
     ("Instant::now", "take the time as a parameter"),
     ("std::time::Instant", "take the time as a parameter"),
     ("std::fs", "reading and writing belongs in a shell"),

@@ -35,7 +35,7 @@ pub(super) fn tls_config(names: Vec<String>) -> (Arc<ServerConfig>, String) {
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(
         self_signed_cert.signing_key.serialize_der(),
     ));
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")

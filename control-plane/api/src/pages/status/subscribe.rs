@@ -22,7 +22,7 @@ use hyperverge_control_services::notify::{
 };
 use hyperverge_control_store::status_pages::{self, StoredPage};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 use tracing::warn;
 
@@ -77,7 +77,7 @@ fn message_page(status: StatusCode, title: &str, text: &str, page_path: &str) ->
     render_page(status, title, &html! { h1 { (title) } p { (text) } (render_back_link(page_path)) })
 }
 
-fn render_back_link(page_path: &str) -> Markup {
+fn render_back_link(page_path: &str) -> Html {
     html! { a href=(page_path) { "Back to the status page" } }
 }
 
@@ -96,7 +96,7 @@ fn expired_page(name: &str) -> Response {
     )
 }
 
-fn render_subscribe_form(stored_page: &StoredPage, address: &str, problem: Option<&str>) -> Markup {
+fn render_subscribe_form(stored_page: &StoredPage, address: &str, problem: Option<&str>) -> Html {
     let title = &stored_page.page.title;
     html! {
         h1 { "Subscribe to updates from " (title) }

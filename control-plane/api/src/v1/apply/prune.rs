@@ -103,18 +103,7 @@ pub(super) async fn prune(
         }
     }
 
-    // Delete each resource before those that it references. Maintenance windows, status pages, SLOs
-    // and report schedules reference monitors, and monitors and routes reference channels.
-    queue.make_contiguous().sort_by_key(|(kind, ..)| match kind {
-        ResourceKind::MaintenanceWindow
-        | ResourceKind::StatusPage
-        | ResourceKind::Objective
-        | ResourceKind::ReportSchedule => 0,
-        ResourceKind::Monitor | ResourceKind::Route => 1,
-        ResourceKind::Channel => 2,
-        ResourceKind::Secret => 3,
-    });
-
+    queue.make_contiguous().sort_by_key(|(kind, ..)| deletion_rank(*kind));
     let mut consecutive_failures = 0;
     while let Some((kind, id)) = queue.pop_front() {
         if kind == ResourceKind::Monitor {
@@ -149,6 +138,20 @@ pub(super) async fn prune(
         }
     }
     Ok(())
+}
+
+/// Sorts each resource before those that it references. Maintenance windows, status pages, SLOs and
+/// report schedules reference monitors, and monitors and routes reference channels.
+fn deletion_rank(kind: ResourceKind) -> u8 {
+    match kind {
+        ResourceKind::MaintenanceWindow
+        | ResourceKind::StatusPage
+        | ResourceKind::Objective
+        | ResourceKind::ReportSchedule => 0,
+        ResourceKind::Monitor | ResourceKind::Route => 1,
+        ResourceKind::Channel => 2,
+        ResourceKind::Secret => 3,
+    }
 }
 
 /// Deletes monitors in bulk.

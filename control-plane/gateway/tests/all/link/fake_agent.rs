@@ -189,7 +189,7 @@ fn client_config(key: &SigningKey, pinned_key: &VerifyingKey, alpn: &[u8]) -> Cl
     let spki = CertificateDer::from(identity::to_spki(&key.verifying_key()));
     let certified_key = Arc::new(CertifiedKey::new(vec![spki], signer));
 
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(hyperverge_trust::crypto_provider());
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
@@ -234,7 +234,7 @@ impl ServerCertVerifier for PinnedKeyVerifier {
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         let spki = SubjectPublicKeyInfoDer::from(cert.as_ref());
-        let provider = rustls::crypto::ring::default_provider();
+        let provider = hyperverge_trust::crypto_provider();
         let algorithms = provider.signature_verification_algorithms;
         verify_tls13_signature_with_raw_key(message, &spki, dss, &algorithms)
     }

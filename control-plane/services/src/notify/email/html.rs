@@ -5,7 +5,7 @@ use hyperverge_control_core::notification::{
     Fact, OutgoingMessage, Urgency, display_urgency, message_links,
 };
 use hyperverge_control_core::status_page::markdown;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 /// Renders the message as an HTML document. `footer` explains why the recipient is receiving it.
 pub(super) fn render_html(outgoing: &OutgoingMessage, footer: &str) -> String {
@@ -27,7 +27,7 @@ pub(super) fn render_html(outgoing: &OutgoingMessage, footer: &str) -> String {
     let body = html! {
         @if let Some(lead) = lead { p style="font-size:16px" { (with_line_breaks(lead)) } }
         @if let Some(text) = subscription.and_then(|subscription| subscription.markdown.as_deref()) {
-            (PreEscaped(markdown::to_html(text)))
+            (Html::from_already_escaped(markdown::to_html(text)))
         } @else {
             @for note in &message.notes { p { (with_line_breaks(note)) } }
         }
@@ -55,6 +55,6 @@ fn tone(outgoing: &OutgoingMessage) -> Tone<'_> {
     }
 }
 
-fn with_line_breaks(text: &str) -> Markup {
+fn with_line_breaks(text: &str) -> Html {
     html! { @for (index, line) in text.lines().enumerate() { @if index > 0 { br; } (line) } }
 }

@@ -5,7 +5,7 @@ use crate::reports::figures::ReportChecks;
 use crate::reports::model::ReportDay;
 use crate::reports::text::format_percent;
 use hyperverge_control_core::uptime::TimeSpent;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Width of the daily chart's plot area. `VIEW_BOX` adds margins for the axes.
 const WIDTH: f64 = 660.0;
@@ -17,7 +17,7 @@ const MAX_DATE_LABELS: usize = 8;
 const AXIS_LOWER_BOUNDS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
 
 /// Renders one column per day, with degraded time and downtime drawn from the top.
-pub(super) fn daily_uptime(days: &[ReportDay]) -> Markup {
+pub(super) fn daily_uptime(days: &[ReportDay]) -> Html {
     let min_uptime = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
     let floor = AXIS_LOWER_BOUNDS.into_iter().find(|floor| *floor < min_uptime).unwrap_or(0.0);
     let step = WIDTH / days.len().max(7) as f64;
@@ -54,7 +54,7 @@ pub(super) fn daily_uptime(days: &[ReportDay]) -> Markup {
 }
 
 /// Renders a monitor's days as a horizontal strip, coloured by each day's worst state.
-pub(super) fn status_strip(days: &[TimeSpent]) -> Markup {
+pub(super) fn status_strip(days: &[TimeSpent]) -> Html {
     let class = |day: &TimeSpent| match day {
         TimeSpent { down, .. } if down.is_positive() => "down",
         TimeSpent { degraded, .. } if degraded.is_positive() => "degraded",
@@ -75,7 +75,7 @@ pub(super) fn status_strip(days: &[TimeSpent]) -> Markup {
 }
 
 /// Renders the remaining error budget over time. The dashed line marks zero.
-pub(super) fn budget_sparkline(curve: &[Option<f64>]) -> Markup {
+pub(super) fn budget_sparkline(curve: &[Option<f64>]) -> Html {
     let min_remaining = curve.iter().flatten().copied().fold(0.0, f64::min);
     let y = |remaining: f64| 2.0 + 22.0 * (1.0 - remaining) / (1.0 - min_remaining);
     let x = |index: usize| index * 120 / (curve.len() - 1).max(1);
@@ -93,7 +93,7 @@ pub(super) fn budget_sparkline(curve: &[Option<f64>]) -> Markup {
 }
 
 /// Renders bars for p50, p95 and p99, on a scale from zero to `slowest_ms`.
-pub(super) fn quantile_bars(checks: &ReportChecks, slowest_ms: f64) -> Markup {
+pub(super) fn quantile_bars(checks: &ReportChecks, slowest_ms: f64) -> Html {
     html! {
         svg class="quantiles" width="120" height="10" aria-hidden="true" {
             @for ms in [checks.p99_ms, checks.p95_ms, checks.p50_ms].into_iter().flatten() {

@@ -6,12 +6,12 @@ use crate::reports::text::format_duration;
 use hyperverge_api_types::Timestamp;
 use hyperverge_control_core::calendar::Calendar;
 use hyperverge_control_core::uptime::CorrectionKind;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Maximum number of monitors listed by name for each correction.
 const MAX_LISTED_MONITORS: usize = 10;
 
-pub(super) fn render_outages(report: &Report, calendar: &Calendar) -> Markup {
+pub(super) fn render_outages(report: &Report, calendar: &Calendar) -> Html {
     let headings =
         ["Service", "Start", "End", "Downtime", "Time to acknowledge", "Time to recover"];
     let rows = render_table("Outages", &headings, &report.outages, |row| {
@@ -33,7 +33,7 @@ pub(super) fn render_outages(report: &Report, calendar: &Calendar) -> Markup {
     }
 }
 
-pub(super) fn render_corrections(report: &Report, calendar: &Calendar) -> Markup {
+pub(super) fn render_corrections(report: &Report, calendar: &Calendar) -> Html {
     render_table("Corrections", &["Reason", "Change", "Start", "End"], &report.corrections, |row| {
         let titles = Vec::from_iter(
             row.places.iter().take(MAX_LISTED_MONITORS).map(|index| monitor_title(report, *index)),
@@ -53,6 +53,6 @@ fn monitor_title(report: &Report, index: usize) -> &str {
     monitor.title.as_ref().unwrap_or(&monitor.name)
 }
 
-pub(super) fn render_timestamp(calendar: &Calendar, at: Timestamp) -> Markup {
+pub(super) fn render_timestamp(calendar: &Calendar, at: Timestamp) -> Html {
     html! { time datetime=(at) { (calendar.to_local(at.into()).strftime("%-d %b %Y, %H:%M:%S")) } }
 }

@@ -10,7 +10,7 @@ use super::text::{
 };
 use crate::theme::inline_css_vars;
 use hyperverge_control_core::calendar::Calendar;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use std::sync::LazyLock;
 
 /// The page's inline style sheet, which the Content Security Policy must allow.
@@ -25,7 +25,7 @@ pub fn render_html(report: &Report) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (report.title) ": " (report.period) }
-                style { (PreEscaped(STYLE.as_str())) }
+                style { (Html::from_already_escaped(STYLE.clone())) }
             }
             body {
                 header {
@@ -74,7 +74,7 @@ pub fn render_html(report: &Report) -> String {
     page.into_string()
 }
 
-fn render_summary(Report { total, .. }: &Report) -> Markup {
+fn render_summary(Report { total, .. }: &Report) -> Html {
     let no_data_seconds = total.time.unknown + total.unchecked_seconds;
     html! {
         dl {
@@ -96,7 +96,7 @@ fn render_summary(Report { total, .. }: &Report) -> Markup {
 }
 
 /// Renders a percentage, followed by the measured value if a correction changed it.
-fn corrected_percent(ratio: Option<f64>, measured: Option<f64>) -> Markup {
+fn corrected_percent(ratio: Option<f64>, measured: Option<f64>) -> Html {
     html! { b { (format_percent(ratio)) } @if ratio != measured { small { "measured " (format_percent(measured)) } } }
 }
 
@@ -105,8 +105,8 @@ fn render_table<T>(
     title: &str,
     headings: &[&str],
     rows: &[T],
-    render_cells: impl Fn(&T) -> Markup,
-) -> Markup {
+    render_cells: impl Fn(&T) -> Html,
+) -> Html {
     html! {
         @if !rows.is_empty() {
             section {

@@ -7,7 +7,7 @@ use crate::reports::text::{
     NO_VALUE, format_coverage, format_duration, format_failing_time, format_latency,
     format_percent, format_target, format_time_spent,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const STATS_HEADINGS: [&str; 10] = [
     "Uptime",
@@ -22,7 +22,7 @@ const STATS_HEADINGS: [&str; 10] = [
     "p99",
 ];
 
-pub(super) fn render_objectives(report: &Report) -> Markup {
+pub(super) fn render_objectives(report: &Report) -> Html {
     let headings =
         ["SLO", "Result", "Achieved", "Budget used", "Error budget", "Budget left", "Trend"];
     render_table("SLOs", &headings, &report.objectives, |row| {
@@ -51,7 +51,7 @@ pub(super) fn render_objectives(report: &Report) -> Markup {
     })
 }
 
-pub(super) fn render_monitors(report: &Report) -> Markup {
+pub(super) fn render_monitors(report: &Report) -> Html {
     render_table(
         "Services",
         &[&["Service"], &STATS_HEADINGS[..]].concat(),
@@ -73,7 +73,7 @@ pub(super) fn render_monitors(report: &Report) -> Markup {
     )
 }
 
-pub(super) fn render_labels(report: &Report) -> Markup {
+pub(super) fn render_labels(report: &Report) -> Html {
     render_table("Groups", &[&["Group"], &STATS_HEADINGS[..]].concat(), &report.labels, |row| {
         let count = row.figures.monitors;
         html! {
@@ -83,7 +83,7 @@ pub(super) fn render_labels(report: &Report) -> Markup {
     })
 }
 
-pub(super) fn render_regions(report: &Report) -> Markup {
+pub(super) fn render_regions(report: &Report) -> Html {
     let headings =
         ["Region", "Check success rate", "Checks", "Failed", "p50", "p95", "p99", "Response time"];
     let max_p99_ms =
@@ -101,7 +101,7 @@ pub(super) fn render_regions(report: &Report) -> Markup {
     })
 }
 
-fn stats_cells(stats: &ReportStats) -> Markup {
+fn stats_cells(stats: &ReportStats) -> Html {
     html! {
         td { (corrected_percent(stats.time.uptime, stats.measured.uptime)) }
         td { (stats.checks.counts.good_share.map_or(NO_VALUE.to_owned(), |ratio| format_percent(Some(ratio)))) }
@@ -120,6 +120,6 @@ fn stats_cells(stats: &ReportStats) -> Markup {
     }
 }
 
-fn quantile_cells(checks: &ReportChecks) -> Markup {
+fn quantile_cells(checks: &ReportChecks) -> Html {
     html! { @for ms in [checks.p50_ms, checks.p95_ms, checks.p99_ms] { td { (format_latency(ms)) } } }
 }
