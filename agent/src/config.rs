@@ -82,12 +82,16 @@ pub struct Limits {
     pub spool_age: Span,
 }
 
-/// Extra CAs for checks to trust, in addition to the public roots and the host's trust store.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// TLS settings for checks.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
-    /// Path to a PEM file, or empty for none.
+    /// A PEM file with CAs to trust besides the public roots and the host's, or empty for none.
     pub ca_file: String,
+    /// Whether to offer the post-quantum key share, which some firewalls drop.
+    pub post_quantum: bool,
+    /// Whether to download certificate revocation lists.
+    pub revocation: bool,
 }
 
 /// Settings for domain checks (`kind: domain`).
@@ -139,7 +143,7 @@ impl Default for Config {
                 spool_bytes: 256 * 1024 * 1024,
                 spool_age: Span::from_secs(7 * 24 * 3600),
             },
-            tls: Tls::default(),
+            tls: Tls { ca_file: String::new(), post_quantum: true, revocation: true },
             domains: Domains { registries: "https://data.iana.org/rdap/dns.json".to_owned() },
             runtime: Runtime { workers: 2 },
             log: Log { level: "info".to_owned(), format: LogFormat::Json },

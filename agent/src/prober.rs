@@ -36,6 +36,10 @@ impl RealProber {
             egress: config.egress.policy()?,
             rules: config.egress.rules()?,
             roots: Roots::default().with_file(&config.tls.ca_file)?.with_host_store(),
+            tls_features: crate::probe::tls::TlsFeatures {
+                post_quantum: config.tls.post_quantum,
+                revocation: config.tls.revocation,
+            },
             registries: Some(config.domains.registries.trim().to_owned())
                 .filter(|url| !url.is_empty()),
             ..ProbeSettings::default()

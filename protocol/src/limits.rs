@@ -142,15 +142,13 @@ pub const MAX_ASSERTION_NODES: usize = 256;
 /// Maximum depth of an assertion's syntax tree. Each operator in a chain such as `a + b + c` adds a
 /// level.
 pub const MAX_ASSERTION_DEPTH: usize = 48;
-/// Maximum nesting of brackets and conditionals in an assertion's source.
-pub const MAX_ASSERTION_NESTING: u16 = 32;
 /// Maximum nesting of loops such as `all`, `exists` and `map`.
 pub const MAX_ASSERTION_LOOPS: usize = 2;
 /// Evaluation step budget per response, shared by all of a monitor's assertions. The slowest
 /// expressions measured exhaust it in 40 ms of CPU time.
 pub const MAX_ASSERTION_STEPS: u64 = 500_000;
 /// Stack size for the assertion parser. Unoptimised builds need up to 200 KiB per level of
-/// [`MAX_ASSERTION_NESTING`].
+/// [`MAX_ASSERTION_DEPTH`].
 pub const ASSERTION_STACK_BYTES: usize = 32 * 1024 * 1024;
 /// Maximum number of values in a JSON body that assertions can read.
 pub const MAX_JSON_VALUES: usize = 100_000;

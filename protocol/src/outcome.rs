@@ -123,6 +123,10 @@ pub enum Reason {
     AgentFault,
     /// The token endpoint did not issue a token, so the target could not be checked.
     TokenServer,
+    /// A firewall answered with a challenge page, so the request didn't reach the target.
+    HttpChallenge,
+    /// The server supports only TLS algorithms that browsers have, but the agent lacks.
+    UnsupportedTls,
     /// A reason specific to one monitor kind. See [`crate::probes`].
     #[serde(skip)]
     Of(&'static ReasonInfo),

@@ -46,6 +46,12 @@ def test_replica_kills_and_failover_lose_no_data() -> None:
     run_module("harness.benchmarks.scale", "failover", *options)
 
 
+@pytest.mark.namespace
+@pytest.mark.parametrize("part", ["quick", "challenge"])
+def test_checks_agree_with_real_clients(part: str) -> None:
+    run_module("harness.agreement", BIN_DIR, part)
+
+
 def test_service_discovery_follows_target_list_changes() -> None:
     run_module("harness.features.discovery", BIN_DIR)
 

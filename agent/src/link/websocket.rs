@@ -128,7 +128,8 @@ async fn wrap_tls(
     roots: Option<Roots>,
 ) -> io::Result<Box<dyn Stream>> {
     let verify = roots.is_some();
-    let clients = TlsClients::new(&roots.unwrap_or_default(), &ControlTime::default());
+    let clients =
+        TlsClients::new(&roots.unwrap_or_default(), &ControlTime::default(), Default::default());
     let client = clients.client(&TlsOptions::default(), verify, alpn::HTTP_1);
     let name = url.host().and_then(|host| server_name(&host));
     let name = name.ok_or_else(|| io::Error::other("invalid TLS host name"))?;

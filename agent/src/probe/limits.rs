@@ -88,6 +88,30 @@ pub const MAX_CACHED_SIGNATURES: usize = 2 * MAX_CACHED_CHAINS;
 /// Maximum number of independent concurrent lookups of one name. Further lookups share the last
 /// resolver and may be deduplicated. Must not exceed the number of bits in a `u64`.
 pub const MAX_RESOLVER_POOL_SIZE: usize = 64;
+/// Maximum number of the host's name servers that are used, as in the C library.
+pub const MAX_NAME_SERVERS: usize = 3;
+/// How long a name server may be silent before the next is asked. The C library waits five seconds,
+/// which would use up half of a check's default timeout.
+pub const NAME_SERVER_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a silent name server is awaited if a later one says that the name doesn't exist.
+pub const NAME_SERVER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Maximum size of a certificate revocation list. The largest public ones have over 20 MB.
+pub const MAX_CRL_BYTES: usize = 31 * 1024 * 1024;
+/// Size above which only one download at a time may proceed.
+pub const LARGE_DOWNLOAD_BYTES: usize = 512 * 1024;
+/// Maximum number of revocation lists that are downloaded at once.
+pub const MAX_CRL_DOWNLOADS: usize = 8;
+pub const CRL_DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(120);
+/// Minimum time between downloads of a revocation list, whether or not they succeed.
+pub const CRL_REFRESH_INTERVAL: Duration = Duration::from_hours(1);
+/// How long a revocation list is kept after a check last needed it.
+pub const CRL_IDLE_TIMEOUT: Duration = Duration::from_hours(50);
+/// Maximum number of revocation lists. Let's Encrypt alone has over 1,000.
+pub const MAX_CRLS: usize = 12_288;
+/// Maximum number of revoked certificates in all lists, at six bytes each.
+pub const MAX_REVOKED_SERIALS: usize = 8_000_000;
+/// How long a server has to show that it only supports algorithms that the agent lacks.
+pub const LEGACY_TLS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum interval between checks for changes to the host's resolver configuration.
 pub const RESOLV_CONF_POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// How long the host's name servers are considered healthy after a response. If they go down,

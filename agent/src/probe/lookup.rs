@@ -34,7 +34,7 @@ tokio::task_local! {
 
 /// Timestamps of the queries and responses in one lookup.
 #[derive(Debug, Clone, Copy, Default)]
-struct LookupTiming {
+pub(super) struct LookupTiming {
     first_query_at: Option<Instant>,
     last_response_at: Option<Instant>,
     /// Bitmask of the record types queried, for comparison with `answered_types`.
@@ -94,14 +94,25 @@ fn update_timing(update: impl FnOnce(&mut LookupTiming)) {
 }
 
 /// Marks the timing of the current task's lookup as incomplete.
-pub(super) fn invalidate_timing() {
+fn invalidate_timing() {
     update_timing(|timing| timing.is_incomplete = true);
 }
 
 /// Runs `lookup`, returning its output and the name servers' response time, if known.
 pub async fn timed<F: Future>(lookup: F) -> (F::Output, Option<Duration>) {
-    let future = async { (lookup.await, LOOKUP_TIMING.with(Cell::get).duration()) };
+    let (output, timing) = record(lookup).await;
+    (output, timing.duration())
+}
+
+/// Runs `lookup` with a timing of its own.
+pub(super) async fn record<F: Future>(lookup: F) -> (F::Output, LookupTiming) {
+    let future = async { (lookup.await, LOOKUP_TIMING.with(Cell::get)) };
     LOOKUP_TIMING.scope(Cell::default(), future).await
+}
+
+/// Makes `timing` that of the current task's lookup.
+pub(super) fn adopt(timing: LookupTiming) {
+    update_timing(|current| *current = timing);
 }
 
 /// A Tokio runtime provider for hickory whose UDP sockets record lookup timings.

@@ -34,6 +34,7 @@ pub mod host_rules;
 mod hosts_file;
 pub mod http;
 pub mod icmp;
+mod in_order;
 mod lanes;
 pub mod limits;
 pub mod lookup;
@@ -45,6 +46,7 @@ mod os;
 pub mod own_servers;
 pub mod quic;
 mod race;
+mod resolv_conf;
 pub mod resolve;
 mod retransmit;
 pub mod route;
@@ -83,6 +85,7 @@ pub struct ProbeSettings {
     pub rules: HostRules,
     /// The certificate authorities that checks trust.
     pub roots: Roots,
+    pub tls_features: tls::TlsFeatures,
     /// The agent's version, for `User-Agent`.
     pub version: String,
     /// The DNS resolver, or `None` to use the host's resolver configuration.
@@ -102,6 +105,7 @@ impl Default for ProbeSettings {
             egress: EgressPolicy::default(),
             rules: HostRules::default(),
             roots: Roots::default(),
+            tls_features: tls::TlsFeatures { post_quantum: true, revocation: true },
             version: env!("CARGO_PKG_VERSION").to_owned(),
             resolver: None,
             name_servers: None,
@@ -169,7 +173,7 @@ impl ProbeContext {
                 name_servers: settings
                     .name_servers
                     .unwrap_or_else(|| dns::NameServers::from_system(name_server_health)),
-                tls: tls::TlsClients::new(&settings.roots, &time),
+                tls: tls::TlsClients::new(&settings.roots, &time, settings.tls_features),
                 time,
                 icmp_sockets: icmp::PingSocketPool::default(),
                 quic: quic::QuicSettings::new(),
@@ -386,6 +390,10 @@ impl PreparedMonitor {
             Ok(probe) => probe.run_boxed(context, check).await,
         };
 
+        if let Some(revocations) = &context.0.tls.revocations {
+            revocations.start_downloads(context);
+        }
+
         let result = match detect_overrun(&observation.phases, self.timeout) {
             Some(failure) if is_ok_or_degraded(&result) => Err(failure),
             _ => result,
@@ -402,6 +410,7 @@ impl PreparedMonitor {
         let http = observation.details.as_mut().and_then(|details| details.http.as_mut());
         if let Some(http) = http
             && observation.outcome != Outcome::Fail
+            && observation.reason != Some(Reason::HttpChallenge)
         {
             http.headers.clear();
         }

@@ -7,12 +7,14 @@
 
 use super::failure::Failure;
 use super::hosts_file::HostsFile;
+use super::in_order::{self, Worth};
 use super::lanes::ResolverPool;
 use super::lookup::{self, Resolver, TimingProvider};
 use super::own_servers::{self, HOSTS_FILE, NameServerHealth, RESOLV_CONF, WatchedFile};
+use super::resolv_conf::ResolvConf;
 use crate::clock;
-use crate::probe::os::parse_resolv_conf;
 use futures_util::future::{BoxFuture, join};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use hickory_resolver::config::{LookupIpStrategy, ResolveHosts, ResolverConfig, ResolverOpts};
 use hickory_resolver::lookup_ip::LookupIp;
 use hickory_resolver::net::{DnsError, NetError};
@@ -54,7 +56,9 @@ pub struct SystemResolver {
 struct Resolvers {
     config: ResolverConfig,
     options: ResolverOpts,
-    pool: ResolverPool<FamilyResolvers>,
+    skips_ipv6: bool,
+    /// Each entry has the resolvers of every name server, because hickory would race the servers.
+    pool: ResolverPool<Vec<FamilyResolvers>>,
 }
 
 /// One resolver per address family setting, because hickory fixes the family when a resolver is
@@ -90,7 +94,7 @@ impl SystemResolver {
             ResolveHosts::Never => WatchedFile::fixed(HostsFile::default(), HostsFile::load),
             _ => WatchedFile::new(Path::new(HOSTS_FILE), HostsFile::load),
         };
-        let result = Resolvers::new(config, options);
+        let result = Resolvers::new(ResolvConf { config, options, skips_ipv6: false });
         let resolvers =
             WatchedFile::fixed(result.map_err(|error| error.to_string()), Resolvers::from_file);
         Self { hosts, resolvers, health: NameServerHealth::default() }
@@ -99,31 +103,40 @@ impl SystemResolver {
 
 impl Resolvers {
     fn from_file(file: &Path) -> Result<Self, String> {
-        let contents = std::fs::read(file).map_err(|error| error.to_string())?;
-        parse_resolv_conf(contents)
-            .and_then(|(config, options)| Self::new(config, options))
-            .map_err(|error| error.to_string())
+        Self::new(ResolvConf::load(file)?).map_err(|error| error.to_string())
     }
 
-    fn new(config: ResolverConfig, mut options: ResolverOpts) -> Result<Self, NetError> {
+    fn new(ResolvConf { config, mut options, skips_ipv6 }: ResolvConf) -> Result<Self, NetError> {
         options.cache_size = 0;
         // `HostsFile` replaces hickory's support, which queries DNS for an entry's other family.
         options.use_hosts_file = ResolveHosts::Never;
-        let pool = ResolverPool::new(FamilyResolvers::new(&config, &options)?);
-        Ok(Self { config, options, pool })
+        let pool = ResolverPool::new(FamilyResolvers::per_server(&config, &options)?);
+        Ok(Self { config, options, skips_ipv6, pool })
     }
 
     /// Runs [`FamilyResolvers::look_up`] on a resolver that isn't already looking up `name`.
     async fn look_up(&self, name: &str, family: Family) -> Vec<Result<LookupIp, NetError>> {
-        let create_resolvers = || FamilyResolvers::new(&self.config, &self.options).ok();
+        let create_resolvers = || FamilyResolvers::per_server(&self.config, &self.options).ok();
         let (resolvers, guard) = self.pool.acquire(name, create_resolvers);
-        if guard.is_none() {
-            lookup::invalidate_timing();
+        let query_name = match self.query_name(name) {
+            Ok(query_name) => query_name,
+            Err(error) => return vec![Err(error)],
+        };
+        let family = if self.skips_ipv6 && family == Family::Any { Family::Ipv4 } else { family };
+
+        // Only the server that counts is timed, because the others' delays aren't the target's.
+        let mut queries = Vec::new();
+        for server in resolvers.iter() {
+            queries.push(lookup::record(server.look_up(query_name.clone(), family)));
         }
-        match self.query_name(name) {
-            Ok(query_name) => resolvers.look_up(query_name, family).await,
-            Err(error) => vec![Err(error)],
+        let Some((results, timing)) = in_order::ask(queries, |(results, _)| worth(results)).await
+        else {
+            return vec![Err(NetError::NoConnections)];
+        };
+        if guard.is_some() {
+            lookup::adopt(timing);
         }
+        results
     }
 
     /// Returns the name to query, following the same rules as other processes on the host.
@@ -140,17 +153,58 @@ impl Resolvers {
         Ok(query_name)
     }
 
-    /// Returns `true` if the name servers respond to a query for the root NS records, which they
+    /// Returns `true` if any name server responds to a query for the root NS records, which it
     /// can do without an upstream server. Concurrent test queries may be deduplicated.
     async fn send_test_query(&self) -> bool {
-        match self.pool.shared_resolver().dual_stack.lookup(Name::root(), RecordType::NS).await {
-            Ok(_) => true,
-            Err(error) => response_code(&error) == Some(ResponseCode::NoError),
+        let resolvers = self.pool.shared_resolver();
+        let mut queries = FuturesUnordered::new();
+        for server in resolvers.iter() {
+            queries.push(server.dual_stack.lookup(Name::root(), RecordType::NS));
         }
+        while let Some(result) = queries.next().await {
+            if result.err().is_none_or(|error| response_code(&error) == Some(ResponseCode::NoError))
+            {
+                return true;
+            }
+        }
+        false
     }
 }
 
+/// Judges one server's responses for all address families together.
+fn worth(results: &[Result<LookupIp, NetError>]) -> Worth {
+    let code = |result: &Result<_, _>| response_code(result.as_ref().err()?);
+    if results.iter().any(Result::is_ok) {
+        Worth::Records
+    } else if results.iter().all(|result| result.as_ref().is_err_and(is_referral)) {
+        Worth::Failure
+    } else if results.iter().all(|result| code(result).is_some_and(is_valid_response)) {
+        Worth::Negative
+    } else if results.iter().all(|result| code(result).is_some()) {
+        Worth::Failure
+    } else {
+        Worth::NoResponse
+    }
+}
+
+/// Returns `true` for the empty response of a server that doesn't recurse. hickory drops the flags
+/// that mark it, but a real negative answer has an SOA record.
+fn is_referral(error: &NetError) -> bool {
+    let NetError::Dns(DnsError::NoRecordsFound(response)) = error else { return false };
+    response.response_code == ResponseCode::NoError && response.soa.is_none()
+}
+
 impl FamilyResolvers {
+    fn per_server(config: &ResolverConfig, options: &ResolverOpts) -> Result<Vec<Self>, NetError> {
+        let mut resolvers = Vec::new();
+        for server in config.name_servers() {
+            let mut config = config.clone();
+            config.name_servers = vec![server.clone()];
+            resolvers.push(Self::new(&config, options)?);
+        }
+        Ok(resolvers)
+    }
+
     fn new(config: &ResolverConfig, options: &ResolverOpts) -> Result<Self, NetError> {
         let build_resolver = |strategy| {
             let provider = TimingProvider::default();

@@ -75,7 +75,7 @@ fn describe_expiries(regions: &MonitorRegions) -> Vec<String> {
         let date = times::display(expires_at?);
         Some(match usize::try_from(days_until(expires_at?)) {
             Ok(days) => format!("{noun} expires in {} ({date})", print::count_of(days, "day")),
-            Err(_) => format!("{noun} expired on {date}"),
+            Err(_) => format!("{noun} seen by the last check expired on {date}"),
         })
     };
     expiries.into_iter().filter_map(describe).collect()

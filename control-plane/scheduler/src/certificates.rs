@@ -7,7 +7,7 @@
 use crate::task::{TaskContext, TaskResult, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
-use hyperverge_control_core::incident::certificate::{Input, WarningState, plan};
+use hyperverge_control_core::incident::certificate::{Certificate, Input, WarningState, plan};
 use hyperverge_control_core::incident::{Incident, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -114,8 +114,14 @@ async fn plan_changes(
     let mut open_incidents =
         incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
+    let is_relevant = |id, certificate: Certificate, seen_at| {
+        verdicts
+            .get(&id)
+            .is_none_or(|state| !certificate.may_be_replaced(seen_at, state.since, now))
+    };
     let mut observed_certs =
-        certificates::load_observed_certificates(tx, organisation_id, ids.clone()).await?;
+        certificates::load_observed_certificates(tx, organisation_id, ids.clone(), is_relevant)
+            .await?;
     let specs = states::load_specs(tx, organisation_id, &ids).await?;
     let warned_ids = open_incidents.values().filter_map(|(incident, _)| incident.monitor_id());
     let warned_monitors =

@@ -247,7 +247,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn stalled_client_times_out_at_every_stage() {
         let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00";
-        for bytes in [b"".as_slice(), b"P", b"PRI * HTTP/2", b"GET / HT", preface] {
+        for bytes in [b"".as_slice(), b"P", b"PRI * HTTP/", b"GET / HT", preface] {
             let (elapsed, _) = send_and_wait_for_close(bytes).await;
             assert!(
                 is_close_to(HTTP_IDLE_TIMEOUT, elapsed),

@@ -24,9 +24,9 @@ pub async fn track_expiring(
     results: &[NewResult],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let expiry_cutoff_s = (now + TRACKING_WINDOW).as_secs();
     let expiring_results = results.iter().filter(|row| {
-        row.certificate_expires_s.is_some_and(|expires_s| expires_s <= expiry_cutoff_s)
+        earliest_certificate(row.certificate_expires_s, row.details.as_deref())
+            .is_some_and(|certificate| certificate.expires_at <= now + TRACKING_WINDOW)
     });
     let ids: BTreeSet<MonitorId> = expiring_results.map(|row| row.monitor_id).collect();
     if ids.is_empty() {
@@ -89,13 +89,15 @@ pub async fn set_warnings(
 /// ID.
 ///
 /// Several checks are used because servers behind one host name may present different certificates.
+/// `is_relevant` can leave out a check, given its certificate and when it was due.
 pub async fn load_observed_certificates(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
+    is_relevant: impl Fn(MonitorId, Certificate, Timestamp) -> bool,
 ) -> Result<BTreeMap<MonitorId, CertificatesByRegion>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
-            c.certificate_expires_s, c.details
+            c.certificate_expires_s, c.details, c.due_us / 1000 AS due_at
         FROM assignments a
             JOIN regions g ON g.organisation_id = a.organisation_id AND g.id = a.region_id
             JOIN series s ON s.organisation_id = a.organisation_id
@@ -107,7 +109,14 @@ pub async fn load_observed_certificates(
 
     let mut certificates_by_monitor: BTreeMap<MonitorId, CertificatesByRegion> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
-        let certificate = certificate_from_row(row)?;
+        let details = row.get::<Option<Vec<u8>>>("details")?;
+        let certificate =
+            earliest_certificate(row.get("certificate_expires_s")?, details.as_deref());
+        if let Some(certificate) = certificate
+            && !is_relevant(row.get("monitor_id")?, certificate, row.get("due_at")?)
+        {
+            continue;
+        }
         if certificate.is_some()
             || matches!(decode_outcome(row.get("outcome")?), Outcome::Ok | Outcome::Degraded)
         {
@@ -119,11 +128,20 @@ pub async fn load_observed_certificates(
     Ok(certificates_by_monitor)
 }
 
-fn certificate_from_row(row: &Row) -> Result<Option<Certificate>, StoreError> {
-    let Some(expires_s) = row.get::<Option<i64>>("certificate_expires_s")? else { return Ok(None) };
-    let details = row.get::<Option<Vec<u8>>>("details")?;
-    let tls = details.and_then(|bytes| damage::decode::<Details>("details", &bytes)?.tls);
-    let lifetime_ms = tls.map(|tls| tls.lifetime_s.saturating_mul(1_000)).filter(|ms| *ms > 0);
-    let expires_at = Timestamp::from_millis(expires_s.saturating_mul(1_000));
-    Ok(Some(Certificate { expires_at, lifetime: lifetime_ms.map(TimeDelta::from_millis) }))
+/// Returns the first certificate to expire among those that a check needed.
+fn earliest_certificate(
+    leaf_expires_s: Option<i64>,
+    details: Option<&[u8]>,
+) -> Option<Certificate> {
+    let leaf_expires_s = leaf_expires_s?;
+    let tls = details.and_then(|bytes| damage::decode::<Details>("details", bytes)?.tls);
+    let tls = tls.unwrap_or_default();
+    let is_intermediate = (1..leaf_expires_s).contains(&tls.chain_expires_s);
+    let expires_s = if is_intermediate { tls.chain_expires_s } else { leaf_expires_s };
+    let lifetime = TimeDelta::from_millis(tls.lifetime_s.saturating_mul(1_000));
+    Some(Certificate {
+        expires_at: Timestamp::from_millis(expires_s.saturating_mul(1_000)),
+        lifetime: lifetime.is_positive().then_some(lifetime),
+        is_intermediate,
+    })
 }

@@ -19,5 +19,9 @@ pub use verifier::Verifier;
 /// Returns the cryptography for every TLS connection.
 #[expect(deprecated, reason = "ring lacks post-quantum key exchange, so checks add their own")]
 pub fn crypto_provider() -> rustls::crypto::CryptoProvider {
-    rustls::crypto::ring::default_provider()
+    use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+    let mut provider = rustls::crypto::ring::default_provider();
+    // The first group gets the key share. rustls picks P-384, which costs far more CPU time.
+    provider.kx_groups = vec![X25519, SECP256R1, SECP384R1];
+    provider
 }

@@ -34,7 +34,7 @@ mod value;
 use crate::failure::FailureMessage;
 use crate::limits::{
     ASSERTION_STACK_BYTES, MAX_ASSERTION_BYTES, MAX_ASSERTION_DEPTH, MAX_ASSERTION_LOOPS,
-    MAX_ASSERTION_NESTING, MAX_ASSERTION_NODES,
+    MAX_ASSERTION_NODES,
 };
 use crate::monitor::Kind;
 use crate::pattern::{Pattern, PatternError};
@@ -122,7 +122,7 @@ impl Expression {
 
         let root = stacker::grow(ASSERTION_STACK_BYTES, || {
             let env = cel::Env::default().with_optional_support(false);
-            let tree = env.parser().max_recursion_depth(MAX_ASSERTION_NESTING).parse(source);
+            let tree = env.parser().max_recursion_depth(MAX_ASSERTION_DEPTH as u16).parse(source);
             lower::Lowering::default()
                 .lower_expr(&tree.map_err(|errors| syntax_error(source, errors))?)
         })?;
@@ -284,6 +284,9 @@ fn syntax_error(source: &str, errors: cel::ParseErrors) -> CompileError {
     let Some(first_error) = errors.errors.first() else {
         return CompileError::Syntax(String::new());
     };
+    if first_error.msg.starts_with("Recursion limit") {
+        return CompileError::Depth;
+    }
     let (line, column) = first_error.pos;
     CompileError::Syntax(format!(
         " (line {line}, column {column}: {})",

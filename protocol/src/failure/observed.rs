@@ -13,6 +13,7 @@ use std::{fmt, slice};
 #[serde(rename_all = "snake_case")]
 pub enum Observed {
     HttpStatus(u16),
+    Challenge { vendor: String, status: u16 },
     DohStatus { server: String, status: u16 },
     ResponseTime { ms: u64, slow_phase: Option<SlowPhase> },
     FirstByte { ms: u64 },
@@ -37,6 +38,7 @@ impl Observed {
     pub(super) fn strings_mut(&mut self) -> &mut [String] {
         match self {
             Self::DohStatus { server: text, .. }
+            | Self::Challenge { vendor: text, .. }
             | Self::SchemaViolation { problem: text }
             | Self::GraphqlError(text)
             | Self::DnsRcode(text)
@@ -63,7 +65,18 @@ impl fmt::Display for Observed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = |us| Duration::from_micros(us).as_secs_f64() * 1_000.0;
         match self {
+            Self::HttpStatus(521) => {
+                write!(f, "HTTP 521 (Cloudflare: origin refused the connection)")
+            }
+            Self::HttpStatus(522) => {
+                write!(f, "HTTP 522 (Cloudflare: origin connection timed out)")
+            }
+            Self::HttpStatus(523) => write!(f, "HTTP 523 (Cloudflare: origin is unreachable)"),
+            Self::HttpStatus(524) => write!(f, "HTTP 524 (Cloudflare: origin response timed out)"),
             Self::HttpStatus(status) => write!(f, "HTTP {status}"),
+            Self::Challenge { vendor, status } => {
+                write!(f, "{vendor} sent a challenge page (HTTP {status})")
+            }
             Self::DohStatus { server, status } => {
                 write!(f, "{server} returned HTTP {status}")
             }

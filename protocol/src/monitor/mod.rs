@@ -48,9 +48,9 @@ pub use expect::{Expect, Warn};
 pub use failure_rate::{FailureRate, FailureThresholds};
 pub(crate) use options::is_default;
 pub use options::{
-    Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, Graphql, HttpOptions, HttpVersion,
-    IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls,
-    Step, TcpOptions, TlsOptions, TlsVersion,
+    Auth, AwsSigv4, Basic, Challenge, DnsOptions, DnsTransport, Family, Graphql, HttpOptions,
+    HttpVersion, IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security,
+    StartTls, Step, TcpOptions, TlsOptions, TlsVersion,
 };
 pub use percentage::{EXPIRY_FIELD_PAIRS, Percentage};
 pub use status::StatusRange;

@@ -29,6 +29,7 @@ impl Reason {
             Self::HttpMalformed => "malformed response",
             Self::Inverted => "unexpectedly reachable",
             Self::TokenServer => "OAuth token request failed",
+            Self::HttpChallenge => "firewall challenge",
             Self::Status => "unexpected status",
             Self::Body => "unexpected response body",
             Self::Latency => "slow response",

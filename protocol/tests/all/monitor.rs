@@ -82,7 +82,8 @@ fn deserialisation_errors_include_field_path() {
         json!(1),
         "http.tags is not a known field; valid fields are `method`, `headers`, `body`, \
          `graphql`, `redirects`, `redirects_within`, `verify`, `version`, `auth`, `proxy`, \
-         `compression`, `body_limit`, `stream`, `identify`, `node_header`, `placeholders`",
+         `compression`, `body_limit`, `stream`, `identify`, `node_header`, `challenge`, \
+         `placeholders`",
     );
     assert_rejected(
         "http/metod",

@@ -52,6 +52,7 @@ HTTP_MONITOR_OPTIONS: Json = {
         "compression": True,
         "identify": False,
         "node_header": "x-served-by",
+        "challenge": "fail",
         "placeholders": True,
         "redirects": 2,
         "redirects_within": TARGET_URL,

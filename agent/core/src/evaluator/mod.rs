@@ -20,6 +20,7 @@ mod addresses;
 mod assertions;
 mod body;
 mod certificate;
+mod challenge;
 mod charset;
 mod dns;
 mod graphql;
@@ -94,7 +95,7 @@ pub enum BodyCapture {
 /// A rule violation that fails or degrades a check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
-    /// Always `Fail` or `Degraded`.
+    /// `Fail` or `Degraded`, except that a firewall's challenge can be `Unsupported`.
     pub outcome: Outcome,
     pub reason: Reason,
     /// Human-readable description of the expected and actual values.
@@ -117,6 +118,7 @@ impl Violation {
 /// Evaluates responses against a monitor's compiled rules.
 #[derive(Debug)]
 pub struct Evaluator {
+    challenge: challenge::ChallengeRule,
     status: status::StatusRule,
     headers: headers::HeaderRules,
     body: body::BodyRules,
@@ -141,6 +143,7 @@ impl Evaluator {
         let inputs = assertions.required_inputs();
         let is_graphql = spec.http.graphql.is_some();
         Ok(Self {
+            challenge: challenge::ChallengeRule::new(spec),
             status: status::StatusRule::new(spec),
             needs_headers: !headers.is_empty() || inputs.headers,
             headers,
@@ -159,6 +162,15 @@ impl Evaluator {
     /// Returns the parts of the response that the rules need.
     pub fn capture_options(&self) -> CaptureOptions {
         CaptureOptions { body: self.body.capture_mode(), headers: self.needs_headers }
+    }
+
+    /// Checks that a response doesn't come from a firewall. `header` looks up one of its headers.
+    pub fn check_challenge<'a>(
+        &self,
+        status: u16,
+        header: impl Fn(&'static str) -> Option<&'a [u8]>,
+    ) -> Result<(), Violation> {
+        self.challenge.check(status, self.status.accepts(status), header)
     }
 
     /// Checks an HTTP status code. Called before the body is read.

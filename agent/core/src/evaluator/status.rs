@@ -13,8 +13,12 @@ impl StatusRule {
         Self(spec.expect.status.clone())
     }
 
+    pub(super) fn accepts(&self, status: u16) -> bool {
+        self.0.iter().any(|range| range.contains(status))
+    }
+
     pub(super) fn check_required(&self, status: u16) -> Result<(), Violation> {
-        if self.0.iter().any(|range| range.contains(status)) {
+        if self.accepts(status) {
             return Ok(());
         }
         let expected: Vec<String> = self.0.iter().map(ToString::to_string).collect();

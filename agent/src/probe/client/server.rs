@@ -25,7 +25,7 @@ pub(super) struct Server {
     /// Set if TLS is used.
     tls: Option<TlsParams>,
     starttls: Option<StartTls>,
-    evaluator: Evaluator,
+    pub(super) evaluator: Evaluator,
     pub(super) timeout: Span,
 }
 

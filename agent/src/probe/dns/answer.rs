@@ -28,6 +28,8 @@ pub(super) struct Reply {
     pub(super) sample: Vec<u8>,
     /// Every IP address in the response, regardless of owner name.
     pub(super) addresses: Vec<IpAddr>,
+    /// Whether the server neither answered nor offered to ask others.
+    pub(super) is_referral: bool,
 }
 
 impl Reply {
@@ -77,7 +79,10 @@ impl Reply {
         authority.dedup();
 
         let addresses = addresses(message);
-        Self { facts, opaque_record_count, authority, sample: format_sample(message), addresses }
+        let is_referral =
+            answers.is_empty() && !facts.authoritative && !message.metadata.recursion_available;
+        let sample = format_sample(message);
+        Self { facts, opaque_record_count, authority, sample, addresses, is_referral }
     }
 }
 

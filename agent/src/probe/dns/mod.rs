@@ -258,24 +258,14 @@ impl DnsProbe {
         let start = clock::monotonic();
         let end = deadline.expires_at();
         let attempt = |server| async move {
-            let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
-            let mut deadline = Deadline::new(end, self.timeout, timer);
-            let mut observation = Observation::new(Outcome::Ok, None, "");
-            let result = self.query_one(question, server, &mut deadline, &mut observation).await;
+            let (result, observation) = self.query_separately(question, server, end).await;
             result.map(|reply| (reply, observation)).map_err(AttemptError::Retryable)
         };
 
         let mut race = AddressRace::default();
         match race.run(servers.iter().copied().take(limits::MAX_CONNECT_ADDRESSES), attempt).await {
             Ok((reply, winner)) => {
-                let total = &mut observation.phases;
-                let winner_phases = winner.phases;
-                add_duration(&mut total.connect, winner_phases.connect);
-                add_duration(&mut total.processing, winner_phases.processing);
-                add_duration(&mut total.transfer, winner_phases.transfer);
-                (observation.address, observation.body_bytes) = (winner.address, winner.body_bytes);
-                let retransmissions = winner.details.and_then(|details| details.retransmissions);
-                add_retransmissions(observation, retransmissions.unwrap_or(0));
+                add_measurements(observation, winner);
                 Ok(reply)
             }
             Err(error) => {
@@ -284,6 +274,19 @@ impl DnsProbe {
                 Err(error.failure)
             }
         }
+    }
+
+    /// Queries one of several servers, and measures it in an observation of its own.
+    async fn query_separately(
+        &self,
+        question: &Question,
+        server: SocketAddr,
+        end: std::time::Instant,
+    ) -> (Result<Reply, Failure>, Observation) {
+        let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
+        let mut deadline = Deadline::new(end, self.timeout, timer);
+        let mut observation = Observation::new(Outcome::Ok, None, "");
+        (self.query_one(question, server, &mut deadline, &mut observation).await, observation)
     }
 
     /// Queries one server, retrying over TCP if the UDP response is truncated.
@@ -324,6 +327,16 @@ impl DnsProbe {
             (result, _) => result,
         }
     }
+}
+
+fn add_measurements(observation: &mut Observation, query: Observation) {
+    let total = &mut observation.phases;
+    add_duration(&mut total.connect, query.phases.connect);
+    add_duration(&mut total.processing, query.phases.processing);
+    add_duration(&mut total.transfer, query.phases.transfer);
+    (observation.address, observation.body_bytes) = (query.address, query.body_bytes);
+    let retransmissions = query.details.and_then(|details| details.retransmissions);
+    add_retransmissions(observation, retransmissions.unwrap_or(0));
 }
 
 fn tls_client(context: &ProbeContext, spec: &MonitorSpec) -> Result<Option<TlsClient>, Failure> {

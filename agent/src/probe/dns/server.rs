@@ -3,8 +3,8 @@
 use crate::probe::endpoint::server_name;
 use crate::probe::failure::Failure;
 use crate::probe::http::post::PostEndpoint;
-use crate::probe::os::parse_resolv_conf;
 use crate::probe::own_servers::{NameServerHealth, RESOLV_CONF, WatchedFile};
+use crate::probe::resolv_conf::ResolvConf;
 use hyperverge_protocol::egress::{Destination, EgressPolicy, parse_endpoint, parse_url};
 use hyperverge_protocol::monitor::{DnsOptions, DnsTransport, Family};
 use hyperverge_protocol::outcome::Reason;
@@ -60,8 +60,7 @@ impl NameServers {
 
 fn read_resolv_conf(file: &Path) -> Result<Vec<SocketAddr>, String> {
     let port = DnsTransport::Udp.port();
-    let contents = std::fs::read(file).map_err(|error| error.to_string())?;
-    let (config, _) = parse_resolv_conf(contents).map_err(|error| error.to_string())?;
+    let config = ResolvConf::load(file)?.config;
     let servers = config.name_servers().iter();
     Ok(servers.map(|server| SocketAddr::new(server.ip, port)).collect())
 }

@@ -7,10 +7,11 @@
 
 use super::answer::Reply;
 use super::query::Question;
-use super::{DnsProbe, udp};
+use super::{DnsProbe, add_measurements, udp};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::failure::Failure;
+use crate::probe::in_order::{self, Worth};
 use crate::probe::route::denied_name_failure;
 use crate::probe::{ProbeContext, limits, own_servers};
 use hyperverge_protocol::duration::Span;
@@ -51,7 +52,7 @@ impl DnsProbe {
         let servers = name_servers.for_family(self.family)?;
         let start_ms = clock::boot_ms();
         let health_check = any_server_responds(&servers, deadline.expires_at(), self.timeout);
-        let lookup = self.query_any(question, &servers, deadline, observation);
+        let lookup = self.query_in_order(question, &servers, deadline.expires_at(), observation);
         let reply = match name_servers.health.run_with_health_check(lookup, health_check).await {
             Ok(reply) => reply,
             Err(failure)
@@ -80,6 +81,30 @@ impl DnsProbe {
             denied_name_failure(&self.target, &error)
         })?;
         Ok(reply)
+    }
+
+    async fn query_in_order(
+        &self,
+        question: &Question,
+        servers: &[SocketAddr],
+        end: Instant,
+        observation: &mut Observation,
+    ) -> Result<Reply, Failure> {
+        let mut queries = Vec::new();
+        for server in servers {
+            queries.push(self.query_separately(question, *server, end));
+        }
+        let worth = |(result, _): &(Result<Reply, Failure>, Observation)| match result {
+            Ok(reply) if !HEALTHY_RCODES.contains(&reply.facts.rcode.as_str()) => Worth::Failure,
+            Ok(reply) if reply.facts.rcode != NOERROR => Worth::Negative,
+            Ok(reply) if reply.is_referral => Worth::Failure,
+            Ok(_) => Worth::Records,
+            Err(_) => Worth::NoResponse,
+        };
+        let response = in_order::ask(queries, worth).await;
+        let (result, measured) = response.ok_or_else(own_servers::unresponsive_failure)?;
+        add_measurements(observation, measured);
+        result
     }
 
     /// Returns `true` if the server that responded can answer other queries. It is tested directly,

@@ -8,6 +8,7 @@ pub(super) use registries::Registries;
 
 use super::deadline::{Deadline, with_deadline};
 use super::failure::Failure;
+use super::http::derive_request_spec;
 use super::{CheckId, Probe, ProbeContext, ProbeOutput};
 use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::egress::parse_endpoint;
@@ -49,8 +50,15 @@ impl Probe for DomainProbe {
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> ProbeOutput {
         with_deadline!(self.request_spec.timeout(), |deadline, observation| {
-            let result =
+            let mut result =
                 self.fetch_registration(context, check, &mut deadline, &mut observation).await;
+            if let Ok(registration) = &mut result
+                && registration.is_auto_renewed()
+                && let Some(url) = registration.registrar_url()
+            {
+                registration.registrar =
+                    self.ask_registrar(context, check, url, &mut deadline).await;
+            }
             observation.sample = Vec::new();
             result.and_then(|registration| {
                 self.evaluate_registration(context, &registration, &mut observation)
@@ -114,6 +122,19 @@ impl DomainProbe {
         }
     }
 
+    async fn ask_registrar(
+        &self,
+        context: &ProbeContext,
+        check: &CheckId<'_>,
+        url: &str,
+        deadline: &mut Deadline<'_>,
+    ) -> Option<Box<Registration>> {
+        let request_spec = derive_request_spec(&self.request_spec, url);
+        let mut observation = Observation::new(Outcome::Ok, None, "");
+        let body = fetch::get_body(context, check, &request_spec, deadline, &mut observation).await;
+        serde_json::from_slice(&body.ok()?).ok()
+    }
+
     fn evaluate_registration(
         &self,
         context: &ProbeContext,
@@ -155,6 +176,16 @@ impl DomainProbe {
         }
 
         self.evaluator.evaluate(observation, &ResponseData::default(), now_ms)?;
+        if registration.is_auto_renewed()
+            && registration.registrar_expiry().is_none()
+            && (options.expect_days, options.warn_days) != (0, 0)
+        {
+            let message = format!(
+                "the registry extended domain {name} on its own, and the registrar has not \
+                 confirmed a renewal"
+            );
+            return Err(Failure::degraded(Reason::Of(&domain::EXPIRING), message));
+        }
         match expires_within(options.warn_days) {
             Some((_, message)) => {
                 Err(Failure::degraded(Reason::Of(&domain::EXPIRING), message.as_str()))

@@ -15,6 +15,17 @@ pub(super) struct Registration {
     ldh_name: Option<String>,
     status: Option<Vec<String>>,
     events: Option<Vec<Event>>,
+    links: Option<Vec<Link>>,
+    /// The registrar's own response, which is only fetched after an automatic renewal.
+    #[serde(skip)]
+    pub(super) registrar: Option<Box<Self>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Link {
+    rel: Option<String>,
+    href: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -34,20 +45,44 @@ impl Registration {
 
     /// Returns the status that removes the domain from the DNS, if any.
     pub(super) fn suspended_status(&self) -> Option<&str> {
-        let is_suspended = |status: &&String| {
-            SUSPENDED_STATUSES
-                .contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
+        self.find_status(&SUSPENDED_STATUSES)
+    }
+
+    /// Returns `true` if the registry has added a year on its own, whether or not anybody has paid.
+    pub(super) fn is_auto_renewed(&self) -> bool {
+        self.find_status(&["autorenewperiod"]).is_some()
+    }
+
+    fn find_status(&self, wanted: &[&str]) -> Option<&str> {
+        let is_wanted = |status: &&String| {
+            wanted.contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
         };
-        self.status.iter().flatten().find(is_suspended).map(String::as_str)
+        self.status.iter().flatten().find(is_wanted).map(String::as_str)
+    }
+
+    /// Returns the URL of the registrar's response for the same domain.
+    pub(super) fn registrar_url(&self) -> Option<&str> {
+        let link = self.links.iter().flatten().find(|link| link.rel.as_deref() == Some("related"));
+        link?.href.as_deref()
     }
 
     /// Returns the expiry date, both as the original string and in milliseconds since the Unix
-    /// epoch.
+    /// epoch. The registrar's date takes precedence.
     pub(super) fn expiry(&self) -> Option<(&str, i64)> {
+        self.registrar_expiry().or_else(|| self.event_date("expiration"))
+    }
+
+    pub(super) fn registrar_expiry(&self) -> Option<(&str, i64)> {
+        let Some(registrar) = &self.registrar else {
+            return self.event_date("registrar expiration");
+        };
+        registrar.event_date("registrar expiration").or_else(|| registrar.event_date("expiration"))
+    }
+
+    fn event_date(&self, action: &str) -> Option<(&str, i64)> {
         let mut events = self.events.iter().flatten();
-        let expiration =
-            events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
-        let text = expiration.event_date.as_deref()?;
+        let event = events.find(|event| event.event_action.eq_ignore_ascii_case(action))?;
+        let text = event.event_date.as_deref()?;
         Some((text, parse_rfc3339(text)?))
     }
 }

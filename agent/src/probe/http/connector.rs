@@ -157,15 +157,15 @@ impl Connector {
             }
             (None, Some(name)) => {
                 let socket = config.dial(context, target, deadline, observation).await?;
-                let handshake = handshake_tls(
-                    &config.tls.new_handshake(name),
-                    &target.display_name,
-                    socket,
-                    deadline,
-                    observation,
-                )
-                .await?;
-                Stream::Tls(Box::new(handshake.stream))
+                let (handshake, host) = (config.tls.new_handshake(name), &target.display_name);
+                match handshake_tls(&handshake, host, socket, deadline, observation).await {
+                    Ok(verified) => Stream::Tls(Box::new(verified.stream)),
+                    Err(failure) => {
+                        return Err(handshake
+                            .assign_blame(failure, host, deadline, observation)
+                            .await);
+                    }
+                }
             }
             (Some(proxy), None) => {
                 Box::pin(proxy.dial(context, target, deadline, observation)).await?

@@ -9,6 +9,7 @@ mod connector;
 mod cookies;
 mod decode;
 mod derived;
+mod download;
 mod events;
 mod exchange;
 mod gunzip;
@@ -28,6 +29,7 @@ mod tunnel;
 mod unbrotli;
 
 pub(super) use derived::derive_request_spec;
+pub(super) use download::download;
 pub(super) use placeholders::RawRequest;
 pub(super) use session::{CapturedResponse, Session};
 pub(super) use stream::Stream;

@@ -2,8 +2,8 @@
 //!
 //! Redirected requests are subject to the same rules as the first request. Potential secrets are
 //! dropped once a redirect leaves the monitor's origin, even if a later redirect returns to it. A
-//! body is only resent to the same host, including on an upgrade from HTTP to HTTPS. Redirects from
-//! HTTPS to HTTP are rejected.
+//! body is only resent to the same host, including on an upgrade from HTTP to HTTPS. A redirect from
+//! HTTPS to HTTP is followed only if the request then carries no body, key or earlier cookie.
 
 use super::target::Target;
 use crate::probe::failure::Failure;
@@ -13,8 +13,10 @@ use ::http::{HeaderValue, Method, StatusCode};
 use hyperverge_protocol::egress::{EgressPolicy, UrlPrefix, parse_url};
 use hyperverge_protocol::monitor;
 use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::redaction::fields::{keys::is_path_key, request::url_spans};
 use percent_encoding::{AsciiSet, percent_encode};
 use std::borrow::Cow;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use url::Url;
 
@@ -26,6 +28,8 @@ pub(super) struct Hop {
     pub(super) include_body: bool,
     /// Whether any redirect so far has left the monitor's origin.
     pub(super) is_cross_origin: bool,
+    /// Whether any redirect so far has led from HTTPS to HTTP.
+    pub(super) is_downgraded: bool,
     /// The `Authorization` value to send in response to an authentication challenge.
     pub(super) authorization: Option<HeaderValue>,
 }
@@ -41,7 +45,14 @@ impl Hop {
             monitor::Method::Delete => Method::DELETE,
             monitor::Method::Options => Method::OPTIONS,
         };
-        Self { target, method, include_body: true, is_cross_origin: false, authorization: None }
+        Self {
+            target,
+            method,
+            include_body: true,
+            is_cross_origin: false,
+            is_downgraded: false,
+            authorization: None,
+        }
     }
 }
 
@@ -94,12 +105,22 @@ pub(super) fn parse<'a>(
         .map_err(|_| invalid_location("must be a URL"))?;
     let url =
         parse_url(absolute_url.as_str()).map_err(|error| invalid_location(&error.to_string()))?;
-
-    if previous_hop.target.url.scheme() == "https" && url.scheme() != "https" {
-        let message = format!("{display_name} redirected from https to http");
-        return Err(Failure::target(Reason::RedirectDowngrade, message));
-    }
     Ok(Some(Redirect { previous_hop, url, method, include_body, has_body }))
+}
+
+/// Blames a public server for a redirect to a private address, which its visitors can't reach either.
+/// An internal server may well redirect to a network that only the agent's policy lacks.
+pub(super) fn assign_blame(failure: Failure, redirected_by: Option<SocketAddr>) -> Failure {
+    let is_public =
+        |address: SocketAddr| EgressPolicy::default().check_address(address.ip()).is_ok();
+    if failure.reason != Reason::PolicyAddress || !redirected_by.is_some_and(is_public) {
+        return failure;
+    }
+    let destination = failure.metadata.details.blocked_destination.as_deref();
+    let destination = destination.map(|name| format!(" ({name})")).unwrap_or_default();
+    let message =
+        format!("redirected to a private address{destination}, which visitors cannot reach");
+    Failure::target(Reason::RedirectInvalid, message)
 }
 
 /// Converts a `Location` header to a string.
@@ -130,6 +151,16 @@ impl Redirect<'_> {
             return Err(Failure::target(Reason::RedirectInvalid, message));
         }
 
+        let is_downgrade =
+            self.previous_hop.target.url.scheme() == "https" && self.url.scheme() == "http";
+        let has_key = || !url_spans(self.url.as_str(), is_path_key).is_empty();
+        if is_downgrade && (self.include_body && self.has_body || has_key()) {
+            let message = format!(
+                "{display_name} redirected from https to http, which would expose the request's body or key"
+            );
+            return Err(Failure::target(Reason::RedirectDowngrade, message));
+        }
+
         let invalid_location = |problem: &str| {
             let message =
                 format!("{display_name} sent an invalid redirect: the location {problem}");
@@ -154,6 +185,7 @@ impl Redirect<'_> {
             method: self.method,
             include_body: self.include_body,
             is_cross_origin,
+            is_downgraded: self.previous_hop.is_downgraded || is_downgrade,
             authorization: None,
         })
     }

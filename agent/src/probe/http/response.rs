@@ -7,6 +7,7 @@ use crate::probe::deadline::Deadline;
 use crate::probe::dial::add_duration;
 use crate::probe::failure::Failure;
 use crate::probe::{ProbeContext, limits};
+use ::http::HeaderValue;
 use ::http::response::Parts;
 use hyperverge_agent_core::evaluator::{BodyReader, ResponseData, Violation};
 use hyperverge_protocol::limits::{DEFAULT_BODY_LIMIT, MAX_SAMPLE_BYTES};
@@ -25,6 +26,11 @@ impl HttpProbe {
         // Hold the memory reservation until the body has been evaluated.
         let mut reservation = context.0.body_budget.reservation();
         let step = self.step_name.as_deref();
+        let header = |name: &str| head.headers.get(name).map(HeaderValue::as_bytes);
+        if let Err(challenge) = self.evaluator.check_challenge(head.status.as_u16(), header) {
+            session.record_preview(step, head, &[], true);
+            return Err(challenge.into());
+        }
         let status_result = self.evaluator.check_status(head.status.as_u16());
         // Fail early on an unexpected status, except when a flow step receives a 2xx. That step may
         // have created a resource, and the clean-up steps need the values from its response.
@@ -38,6 +44,10 @@ impl HttpProbe {
             let is_truncated = observation.sample.len() >= MAX_SAMPLE_BYTES;
             session.record_preview(step, head, &observation.sample, is_truncated);
             return Err(failure);
+        }
+
+        if let Some(download) = &mut session.download {
+            return Box::pin(download.read(&mut exchange, head, deadline)).await;
         }
 
         exchange.raise_body_limit(self.body_limit.saturating_sub(DEFAULT_BODY_LIMIT) as u64);
@@ -71,12 +81,10 @@ impl HttpProbe {
         record_body_size_and_hash(&reader, observation);
         let body = reader.response_data(&[]).body;
         session.record_preview(step, head, body, reader.is_truncated() || read_result.is_err());
-        if let Some(captured_response) = session.captured_response.as_mut()
-            && read_result.is_ok()
-        {
-            captured_response.body = body.to_vec();
-            captured_response.headers = head.headers.clone();
-            captured_response.headers.extend(exchange.trailers(deadline).await?);
+        if let (Some(captured), Ok(())) = (&mut session.captured_response, &read_result) {
+            captured.body = body.to_vec();
+            captured.headers = head.headers.clone();
+            captured.headers.extend(exchange.trailers(deadline).await?);
         }
 
         let result = read_result.and_then(|()| {

@@ -1,6 +1,7 @@
 //! Sends a request, following redirects and responding to authentication challenges.
 
-use super::exchange::version_str;
+use super::cookies::CookieJar;
+use super::exchange::{Exchange, version_str};
 use super::redirect::{self, Hop, Redirect};
 use super::{HttpProbe, PreparedRequest, Session, header_pairs};
 use crate::probe::auth::AuthSession;
@@ -16,6 +17,7 @@ use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
 
 /// gRPC's `UNAUTHENTICATED` status code, which is sent with HTTP status 200.
 const GRPC_UNAUTHENTICATED: &str = "16";
+const DOWNGRADE_NOTE: &str = "followed a redirect from https to http";
 
 impl HttpProbe {
     /// Sends a request, follows redirects and evaluates the final response.
@@ -54,16 +56,22 @@ impl HttpProbe {
         observation: &mut Observation,
     ) -> Result<(), Failure> {
         let mut hop: Hop = first_hop.clone();
+        let mut redirected_by = None;
+        // Cookies from before a downgrade may be credentials, so plain HTTP gets only its own.
+        let mut plain_jar = CookieJar::default();
         loop {
             let previous_phases = observation.phases;
             let is_monitor_host = hop.target.url.host() == first_hop.target.url.host();
             let mut exchange = self
                 .connector
                 .connect(context, &hop, is_monitor_host, deadline, observation)
-                .await?;
+                .await
+                .map_err(|failure| redirect::assign_blame(failure, redirected_by))?;
             let proxy = self.connector.proxy_for(context, &hop.target, is_monitor_host)?;
             let auth_session = auth_session.as_mut().filter(|_| !hop.is_cross_origin);
-            let mut request = template.build_request(&hop, check, &session.jar, proxy);
+            let is_exposed = hop.is_downgraded && hop.target.server_name.is_none();
+            let jar = if is_exposed { &mut plain_jar } else { &mut session.jar };
+            let mut request = template.build_request(&hop, check, jar, proxy);
             if let Some(auth_session) = &auth_session {
                 let auth_headers = auth_session.headers(context, || template.signed_parts(&hop));
                 request
@@ -100,23 +108,40 @@ impl HttpProbe {
             let next_redirect =
                 self.parse_redirect(&hop, &head, !template.body.is_empty(), observation)?;
             let Some(next_redirect) = next_redirect else {
-                if self.step_name.is_some() || session.preview.is_some() {
-                    session.record_response(&hop.target.url, &head);
-                }
-                let result = self
-                    .handle_response(context, exchange, &head, session, deadline, observation)
-                    .await;
-                return result
-                    .map_err(|failure| self.record_failure(failure, &head, session, observation));
+                let response = (exchange, &hop, &head);
+                return self.finish(context, response, session, deadline, observation).await;
             };
 
             self.check_redirect_limit(&head, observation)?;
+            redirected_by = observation.address.filter(|_| proxy.is_none());
             let next_hop = next_redirect
-                .into_hop(self.allowed_redirect_prefix.as_deref(), &context.0.egress)?;
-            session.jar.store_cookies(&hop.target.url, &head.headers);
+                .into_hop(self.allowed_redirect_prefix.as_deref(), &context.0.egress)
+                .map_err(|failure| redirect::assign_blame(failure, redirected_by))?;
+            jar.store_cookies(&hop.target.url, &head.headers);
             hop = next_hop;
             observation.redirects += 1;
         }
+    }
+
+    /// Evaluates the final response.
+    async fn finish(
+        &self,
+        context: &ProbeContext,
+        (exchange, hop, head): (Exchange<'_>, &Hop, &Parts),
+        session: &mut Session,
+        deadline: &mut Deadline<'_>,
+        observation: &mut Observation,
+    ) -> Result<(), Failure> {
+        if self.step_name.is_some() || session.preview.is_some() {
+            session.record_response(&hop.target.url, head);
+        }
+        let mut result =
+            self.handle_response(context, exchange, head, session, deadline, observation).await;
+        if hop.is_downgraded {
+            DOWNGRADE_NOTE.clone_into(&mut observation.message);
+            result = result.map_err(|failure| failure.with_suffix(&format!("; {DOWNGRADE_NOTE}")));
+        }
+        result.map_err(|failure| self.record_failure(failure, head, session, observation))
     }
 
     /// Returns `None` if the response isn't a redirect or the monitor doesn't follow redirects.
@@ -179,7 +204,7 @@ fn record_status_line(head: &Parts, observation: &mut Observation) {
 /// Records the response headers in the observation if the response fails the check.
 fn record_headers(failure: Failure, head: &Parts, observation: &mut Observation) -> Failure {
     if let Some(http) = observation.details_mut().http.as_mut()
-        && failure.outcome == Outcome::Fail
+        && (failure.outcome == Outcome::Fail || failure.reason == Reason::HttpChallenge)
     {
         http.headers = sanitise_headers(&header_pairs(head));
     }

@@ -32,6 +32,8 @@ pub(in crate::probe) struct Session {
     pub(in crate::probe) is_pending: bool,
     /// Holds the final response, if the caller wants to inspect it.
     pub(super) captured_response: Option<Box<CapturedResponse>>,
+    /// Receives the final body instead of the evaluator, if this is a download.
+    pub(super) download: Option<Box<super::download::Download>>,
     /// Collects the responses, if a user requested a preview.
     pub(super) preview: Option<Box<Preview>>,
 }

@@ -30,10 +30,16 @@ pub(super) async fn upgrade(
     observation: &mut Observation,
 ) -> Result<(), Failure> {
     let handshake = tls.client.new_handshake(&tls.name);
-    if let Some(protocol) = protocol {
-        negotiate(protocol, conn, deadline).await?;
-    }
-    if protocol != Some(StartTls::Mysql) {
+    let Some(protocol) = protocol else {
+        let Err(failure) = conn.start_tls(&handshake, deadline, observation).await else {
+            return Ok(());
+        };
+        return Err(handshake
+            .assign_blame(failure, conn.display_name(), deadline, observation)
+            .await);
+    };
+    negotiate(protocol, conn, deadline).await?;
+    if protocol != StartTls::Mysql {
         return conn.start_tls(&handshake, deadline, observation).await;
     }
 

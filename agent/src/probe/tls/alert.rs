@@ -138,7 +138,7 @@ fn classify_tls_error(
                 Reason::TlsWeak,
                 "has no TLS cipher, group or signature algorithm in common with the agent. The \
                  server may use outdated or unsupported algorithms (RSA-PSS, Brainpool or Ed448 \
-                 keys, or only X25519MLKEM768), or have no certificate for this host name",
+                 keys), or have no certificate for this host name",
             )
         }
         Error::AlertReceived(Alert::UnrecognisedName) => {

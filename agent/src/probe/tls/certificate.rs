@@ -15,6 +15,9 @@ use x509_parser::prelude::FromDer;
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::X509Name;
 
+/// Maximum length of a revocation list's URL, which stays in memory.
+const MAX_CRL_URL_BYTES: usize = 512;
+
 /// Maximum length of a certificate name in failure messages.
 const MAX_NAME_BYTES: usize = 100;
 /// Minimum RSA key size, as required by NIST SP 800-131A and all browsers.
@@ -71,6 +74,31 @@ fn find_extension<'a>(certificate: &X509Certificate<'a>, oid: &Oid<'_>) -> Optio
         .iter_extensions()
         .find(|extension| extension.oid == *oid)
         .map(|extension| extension.value)
+}
+
+/// Returns the first HTTP URL of the certificate's revocation list. Public CAs don't use HTTPS for
+/// these, because fetching one list would need another. The extensions must have been parsed.
+pub(super) fn crl_url<'a>(certificate: &X509Certificate<'a>) -> Option<&'a str> {
+    use x509_parser::extensions::{DistributionPointName, GeneralName, ParsedExtension};
+    for extension in certificate.extensions() {
+        let ParsedExtension::CRLDistributionPoints(points) = extension.parsed_extension() else {
+            continue;
+        };
+        for point in points.iter() {
+            let Some(DistributionPointName::FullName(names)) = &point.distribution_point else {
+                continue;
+            };
+            for name in names {
+                if let GeneralName::URI(url) = name
+                    && url.starts_with("http://")
+                    && url.len() <= MAX_CRL_URL_BYTES
+                {
+                    return Some(url);
+                }
+            }
+        }
+    }
+    None
 }
 
 /// Returns the certificate's DER-encoded subject.

@@ -9,10 +9,12 @@ use super::cache::{self, CacheKey};
 use super::groups;
 use super::handshake::Handshake;
 use super::options::{self, TlsOptionsError};
+use super::post_quantum::X25519MlKem768;
+use super::revocation::Revocations;
 use super::verifier::{TrustStore, VerificationPolicy};
 use crate::control_time::ControlTime;
 use crate::probe::limits;
-use hyperverge_protocol::monitor::TlsOptions;
+use hyperverge_protocol::monitor::{TlsOptions, TlsVersion};
 use hyperverge_trust::Roots;
 use rustls::CipherSuite;
 use rustls::client::ClientConfig;
@@ -29,6 +31,14 @@ pub struct TlsClients {
     default_trust: Arc<TrustStore>,
     insecure_trust: Arc<TrustStore>,
     caches: Mutex<Caches>,
+    pub(in crate::probe) revocations: Option<Arc<Revocations>>,
+}
+
+/// The parts of a handshake that an agent's operator can turn off.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct TlsFeatures {
+    pub post_quantum: bool,
+    pub revocation: bool,
 }
 
 #[derive(Default)]
@@ -49,14 +59,18 @@ pub struct TlsClient {
 pub(super) struct SharedConfig {
     pub(super) config: ClientConfig,
     pub(super) policy: Arc<VerificationPolicy>,
+    pub(super) allows_tls12: bool,
 }
 
 /// Returns a crypto provider that prefers AES-128 with SHA-256, as browsers do. Most CPUs
 /// accelerate this suite, and SHA-384 makes handshakes a few per cent slower.
-fn crypto_provider() -> CryptoProvider {
+fn crypto_provider(post_quantum: bool) -> CryptoProvider {
     let mut provider = hyperverge_trust::crypto_provider();
     provider.signature_verification_algorithms = algorithms::supported();
     provider.kx_groups = groups::supported();
+    if post_quantum {
+        provider.kx_groups.insert(0, &X25519MlKem768);
+    }
     let preferred_suite = CipherSuite::TLS13_AES_128_GCM_SHA256;
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred_suite);
     provider
@@ -64,8 +78,8 @@ fn crypto_provider() -> CryptoProvider {
 
 impl TlsClients {
     /// Creates a cache of clients that trust `roots` and check certificate validity against `time`.
-    pub fn new(roots: &Roots, time: &ControlTime) -> Self {
-        let provider = Arc::new(crypto_provider());
+    pub fn new(roots: &Roots, time: &ControlTime, features: TlsFeatures) -> Self {
+        let provider = Arc::new(crypto_provider(features.post_quantum));
         let default_trust = TrustStore::from_roots(&provider, roots);
         let insecure_trust = TrustStore::accept_all(&provider);
         Self {
@@ -74,6 +88,7 @@ impl TlsClients {
             default_trust: Arc::new(default_trust),
             insecure_trust: Arc::new(insecure_trust),
             caches: Mutex::default(),
+            revocations: features.revocation.then(Arc::default),
         }
     }
 
@@ -107,10 +122,16 @@ impl TlsClients {
             None => Arc::clone(&self.default_trust),
             Some(pem) => self.custom_trust(&mut caches.custom_cas, pem)?,
         };
-        let policy = Arc::new(VerificationPolicy::new(trust, options::parse_pins(&options.pins)?));
+        let pins = options::parse_pins(&options.pins)?;
+        let policy =
+            Arc::new(VerificationPolicy { trust, pins, revocations: self.revocations.clone() });
         let config =
             options::build_config(&self.provider, &self.time, options, &policy, protocols)?;
-        let shared_config = Arc::new(SharedConfig { config, policy });
+        let shared_config = Arc::new(SharedConfig {
+            config,
+            policy,
+            allows_tls12: options.min_version == TlsVersion::Tls12,
+        });
         caches.clients.insert(key, &shared_config);
         Ok(TlsClient { shared: shared_config, server_name })
     }
@@ -200,7 +221,8 @@ mod tests {
 
     #[test]
     fn monitors_with_equal_tls_options_share_tls_config() {
-        let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
+        let clients =
+            TlsClients::new(&Roots::default(), &ControlTime::default(), Default::default());
         let client_for = |options: &TlsOptions, verify, protocols| {
             clients.client(options, verify, protocols).expect("a client")
         };
@@ -221,7 +243,8 @@ mod tests {
 
     #[test]
     fn unused_tls_configs_are_evicted_from_cache() {
-        let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
+        let clients =
+            TlsClients::new(&Roots::default(), &ControlTime::default(), Default::default());
         for number in 0..limits::TLS_CACHE_SWEEP_THRESHOLD * 10 {
             clients.client(&options_with_pin(number), true, alpn::NONE).expect("a client");
         }

@@ -85,15 +85,24 @@ impl ChainInfo {
         };
 
         let unverified = chain.first_to_expire().and_then(|first| early_expiry(None, first));
-        let sent = intermediates.iter().take(limits::MAX_CHAIN_CERTIFICATES).enumerate();
         let sent =
-            sent.filter_map(|(index, der)| early_expiry(Some(index), &certificate::parse(der)?));
+            intermediates.iter().take(limits::MAX_CHAIN_CERTIFICATES).map(certificate::parse);
+        let sent = Vec::from_iter(sent);
+        // Clients can use any copy of a CA's certificate, so only the last to expire matters.
+        let sent_expiries = sent.iter().enumerate().filter_map(|(index, certificate)| {
+            let certificate = certificate.as_ref()?;
+            let copies = sent.iter().flatten().filter(|other| {
+                (other.subject(), other.issuer(), other.public_key())
+                    == (certificate.subject(), certificate.issuer(), certificate.public_key())
+            });
+            early_expiry(Some(index), copies.max_by_key(|copy| certificate::expiry_secs(copy))?)
+        });
         Some(Self {
             leaf_expires_secs,
             lifetime_secs: certificate::lifetime_secs(parsed_leaf),
             subject: certificate::subject(parsed_leaf).into(),
             issuer: certificate::format_name(parsed_leaf.issuer()).into(),
-            early_expiries: sent.chain(unverified).collect(),
+            early_expiries: sent_expiries.chain(unverified).collect(),
         })
     }
 }

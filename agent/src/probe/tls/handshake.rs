@@ -2,11 +2,13 @@
 
 use super::alert;
 use super::clients::SharedConfig;
-use super::facts;
 use super::recorder::{HandshakeRecorder, RecordingCertResolver};
 use super::verifier::Verifier;
+use super::{facts, legacy};
+use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use hyperverge_protocol::outcome::TlsFacts;
+use crate::probe::limits::LEGACY_TLS_TIMEOUT;
+use hyperverge_protocol::outcome::{Observation, Reason, TlsFacts};
 use rustls::client::ClientConfig;
 use rustls_pki_types::ServerName;
 use std::io;
@@ -27,6 +29,7 @@ pub struct Handshake {
     config: Arc<ClientConfig>,
     server_name: ServerName<'static>,
     recorder: Arc<HandshakeRecorder>,
+    allows_tls12: bool,
 }
 
 /// A TLS stream whose peer has been verified.
@@ -47,7 +50,12 @@ impl Handshake {
         let cert_resolver =
             RecordingCertResolver::new(&config.client_auth_cert_resolver, &recorder);
         config.client_auth_cert_resolver = Arc::new(cert_resolver);
-        Self { config: Arc::new(config), server_name, recorder }
+        Self {
+            config: Arc::new(config),
+            server_name,
+            recorder,
+            allows_tls12: shared_config.allows_tls12,
+        }
     }
 
     /// Returns the client configuration, which must be used only for this handshake.
@@ -119,6 +127,33 @@ impl Handshake {
             &self.recorder,
             &self.config.alpn_protocols,
         )
+    }
+
+    /// Turns `failure` into missing data if the server only lacks a cipher suite in common with the
+    /// agent. This connects again, so it is only for a handshake that began a direct connection.
+    pub async fn assign_blame(
+        &self,
+        failure: Failure,
+        display_name: &str,
+        deadline: &Deadline<'_>,
+        observation: &Observation,
+    ) -> Failure {
+        // Windows resets the connection instead of sending an alert.
+        let was_refused = matches!(failure.reason, Reason::TlsWeak | Reason::TlsReset)
+            && !self.recorder.has_server_certificate();
+        let Some(address) = observation.address.filter(|_| was_refused && self.allows_tls12) else {
+            return failure;
+        };
+
+        let time_limit = deadline.remaining(crate::clock::monotonic()).min(LEGACY_TLS_TIMEOUT);
+        let search = legacy::find_missing_suite(&self.config, &self.server_name, address);
+        let Ok(Some(suite)) = tokio::time::timeout(time_limit, Box::pin(search)).await else {
+            return failure;
+        };
+        let message = format!(
+            "{display_name} needs the cipher suite {suite}, which browsers have but the agent lacks"
+        );
+        Failure::unsupported(Reason::UnsupportedTls, message)
     }
 
     /// Converts a failed QUIC handshake to a check failure. QUIC encodes a TLS `alert` as error

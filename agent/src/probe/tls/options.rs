@@ -137,7 +137,8 @@ mod tests {
     use rcgen::KeyPair;
 
     fn client_error(options: TlsOptions) -> TlsOptionsError {
-        let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
+        let clients =
+            TlsClients::new(&Roots::default(), &ControlTime::default(), Default::default());
         clients.client(&options, true, alpn::NONE).expect_err("a refusal")
     }
 
@@ -180,7 +181,8 @@ mod tests {
             assert_eq!(client_error(options), error);
         }
 
-        let clients = TlsClients::new(&Roots::default(), &ControlTime::default());
+        let clients =
+            TlsClients::new(&Roots::default(), &ControlTime::default(), Default::default());
         let valid_options = TlsOptions { certificate, key, ..defaults() };
         clients.client(&valid_options, true, alpn::NONE).expect("a pair");
     }

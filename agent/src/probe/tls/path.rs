@@ -8,6 +8,7 @@
 //! webpki also ignores the dates of trust anchors. OpenSSL and Go don't, so this module rejects a
 //! path that ends at an expired private CA.
 
+use super::cache::{self, CacheKey};
 use super::certificate;
 use rustls::{CertificateError as E, OtherError};
 use rustls_pki_types::{
@@ -16,11 +17,17 @@ use rustls_pki_types::{
 };
 use std::sync::Arc;
 use std::time::Duration;
-use webpki::{Cert, EndEntityCert, Error, KeyUsage, VerifiedPath};
+use webpki::{Cert, EndEntityCert, Error, KeyUsage, RevocationOptions, VerifiedPath};
 
-/// A certification path, as indices into the intermediates sent by the server. It excludes the
-/// leaf, the trust anchor and anything beyond the anchor.
-pub(super) type CertPath = Vec<usize>;
+/// How a verified leaf certificate leads to a trusted CA.
+#[derive(Debug, Default)]
+pub(super) struct IssuedBy {
+    /// The certification path, as indices into the intermediates sent by the server. It excludes
+    /// the leaf, the trust anchor and anything beyond the anchor.
+    pub(super) path: Vec<usize>,
+    /// A digest of the key that signed the leaf.
+    pub(super) key: CacheKey,
+}
 
 /// A CA that is trusted in addition to, or instead of, the built-in roots.
 #[derive(Debug)]
@@ -53,11 +60,12 @@ pub(super) struct PathBuilder<'a> {
     pub(super) intermediates: &'a [CertificateDer<'a>],
     pub(super) now: UnixTime,
     pub(super) algorithms: &'a [&'a dyn SignatureVerificationAlgorithm],
+    pub(super) revocation: Option<RevocationOptions<'a>>,
 }
 
 impl PathBuilder<'_> {
     /// Verifies `leaf` using webpki's standard rules.
-    pub(super) fn verify(&self, leaf: &EndEntityCert<'_>) -> Result<CertPath, Error> {
+    pub(super) fn verify(&self, leaf: &EndEntityCert<'_>) -> Result<IssuedBy, Error> {
         let usage = KeyUsage::server_auth();
         let path = leaf.verify_for_usage(
             self.algorithms,
@@ -65,12 +73,16 @@ impl PathBuilder<'_> {
             self.intermediates,
             self.now,
             usage,
-            None,
+            self.revocation,
             Some(&|path: &VerifiedPath<'_>| self.verify_anchor(path.anchor())),
         )?;
         let index_of =
             |cert: &Cert<'_>| self.intermediates.iter().position(|der| *der == cert.der());
-        Ok(path.intermediate_certificates().filter_map(index_of).collect())
+        let key = match path.intermediate_certificates().next() {
+            Some(issuer) => cache::digest([issuer.subject_public_key_info().as_ref()]),
+            None => cache::digest([path.anchor().subject_public_key_info.as_ref()]),
+        };
+        Ok(IssuedBy { path: path.intermediate_certificates().filter_map(index_of).collect(), key })
     }
 
     /// Rejects an expired private CA, unless a renewed copy of it is also trusted.
@@ -88,7 +100,7 @@ impl PathBuilder<'_> {
     ///
     /// webpki is given a copy with the flag cleared, while the signature is checked against the
     /// original.
-    pub(super) fn verify_ca_as_leaf(&self, leaf: &CertificateDer<'_>) -> Result<CertPath, Error> {
+    pub(super) fn verify_ca_as_leaf(&self, leaf: &CertificateDer<'_>) -> Result<IssuedBy, Error> {
         let copy = certificate::clear_ca_flag(leaf).ok_or(Error::CaUsedAsEndEntity)?;
         let modified_bytes = certificate::tbs_bytes(&copy);
         let original_bytes = certificate::tbs_bytes(leaf);

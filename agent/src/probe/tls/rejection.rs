@@ -344,10 +344,10 @@ fn describe_problem(issuer: Option<String>, problem: &str) -> String {
 }
 
 /// Describes a hostname mismatch by listing the certificate's names, which rustls formats as
-/// `DnsName("a.test")`.
+/// `DnsName("a.test")` or `IpAddress(192.0.2.1)`.
 fn describe_name_mismatch(presented_names: &[String]) -> String {
-    let mut names = presented_names.iter().map(|name| match name.split_once("(\"") {
-        Some((_, rest)) => rest.trim_end_matches("\")"),
+    let mut names = presented_names.iter().map(|name| match name.split_once('(') {
+        Some((_, rest)) => rest.trim_end_matches(')').trim_matches('"'),
         None => name.as_str(),
     });
     let listed_names: Vec<String> =

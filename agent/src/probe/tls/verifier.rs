@@ -4,10 +4,11 @@
 use super::certificate;
 use super::facts::chain_facts;
 use super::options::TlsOptionsError;
-use super::path::{self, CertPath, PathBuilder, PrivateCa};
+use super::path::{self, IssuedBy, PathBuilder, PrivateCa};
 use super::raw_key;
 use super::recorder::HandshakeRecorder;
 use super::rejection::{CertRejection, Chain};
+use super::revocation::Revocations;
 use hyperverge_trust::Roots;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{
@@ -17,7 +18,10 @@ use rustls::{CertificateError as E, DigitallySignedStruct, Error, RootCertStore,
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
-use webpki::{EndEntityCert, Error as W};
+use webpki::{
+    CertRevocationList, EndEntityCert, Error as W, ExpirationPolicy, RevocationCheckDepth,
+    RevocationOptionsBuilder,
+};
 
 /// The set of certificates that a client trusts.
 #[derive(Debug)]
@@ -92,7 +96,7 @@ impl TrustStore {
         intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         now: UnixTime,
-    ) -> Result<Option<CertPath>, E> {
+    ) -> Result<Option<IssuedBy>, E> {
         let Some(roots) = &self.roots else { return Ok(None) };
 
         // webpki rejects CA certificates as leaves, and most self-signed certificates have the CA
@@ -114,17 +118,11 @@ impl TrustStore {
             parsed => parsed.map_err(path::to_rustls_error)?,
         };
 
-        let builder = PathBuilder {
-            roots: &roots.roots,
-            private_cas: &self.private_cas,
-            intermediates,
-            now,
-            algorithms: self.algorithms.all,
-        };
+        let builder = self.path_builder(roots, intermediates, now);
         let path = match builder.verify(&parsed_leaf) {
             Err(_) if is_explicitly_trusted() => {
                 certificate::verify_validity_period(leaf, now)?;
-                CertPath::new()
+                IssuedBy::default()
             }
             Err(W::CaUsedAsEndEntity) => {
                 builder.verify_ca_as_leaf(leaf).map_err(path::to_rustls_error)?
@@ -135,21 +133,58 @@ impl TrustStore {
         parsed_leaf.verify_is_valid_for_subject_name(name).map_err(path::to_rustls_error)?;
         Ok(Some(path))
     }
+
+    /// Checks that `list` is current, covers `leaf`, and is signed by its CA.
+    pub(super) fn verify_list(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        list: &CertRevocationList<'_>,
+        now: UnixTime,
+    ) -> Result<(), W> {
+        let lists = [list];
+        let roots = self.roots.as_ref().ok_or(W::UnknownIssuer)?;
+        let options = RevocationOptionsBuilder::new(&lists)
+            .map_err(|_| W::UnknownRevocationStatus)?
+            .with_depth(RevocationCheckDepth::EndEntity)
+            .with_expiration_policy(ExpirationPolicy::Enforce);
+        let builder = PathBuilder {
+            revocation: Some(options.build()),
+            ..self.path_builder(roots, intermediates, now)
+        };
+        match builder.verify(&EndEntityCert::try_from(leaf)?) {
+            Ok(_) | Err(W::CertRevoked) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn path_builder<'a>(
+        &'a self,
+        roots: &'a RootCertStore,
+        intermediates: &'a [CertificateDer<'a>],
+        now: UnixTime,
+    ) -> PathBuilder<'a> {
+        PathBuilder {
+            roots: &roots.roots,
+            private_cas: &self.private_cas,
+            intermediates,
+            now,
+            algorithms: self.algorithms.all,
+            revocation: None,
+        }
+    }
 }
 
 /// Certificate verification settings shared by monitors with equal TLS options.
 #[derive(Debug)]
 pub(super) struct VerificationPolicy {
-    trust: Arc<TrustStore>,
+    pub(super) trust: Arc<TrustStore>,
     /// SHA-256 fingerprints of the accepted leaf certificates. Empty if pinning is disabled.
-    pins: Vec<[u8; 32]>,
+    pub(super) pins: Vec<[u8; 32]>,
+    pub(super) revocations: Option<Arc<Revocations>>,
 }
 
 impl VerificationPolicy {
-    pub(super) fn new(trust: Arc<TrustStore>, pins: Vec<[u8; 32]>) -> Self {
-        Self { trust, pins }
-    }
-
     fn satisfies_pins(&self, leaf: &CertificateDer<'_>) -> bool {
         self.pins.is_empty() || self.pins.contains(&Sha256::digest(leaf).into())
     }
@@ -204,9 +239,16 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let result = self.policy.trust.verify(leaf, intermediates, name, now);
-        let path = result.as_ref().ok().and_then(Option::as_deref);
+        let VerificationPolicy { trust, revocations, .. } = &*self.policy;
+        let mut result = trust.verify(leaf, intermediates, name, now);
+        let issued_by = result.as_ref().ok().and_then(Option::as_ref);
+        let path = issued_by.map(|issued_by| issued_by.path.as_slice());
         self.recorder.record_certificate(chain_facts(leaf, intermediates, path));
+        if let (Some(revocations), Some(issued_by)) = (revocations, issued_by)
+            && revocations.is_revoked(trust, leaf, intermediates, issued_by)
+        {
+            result = Err(E::Revoked);
+        }
 
         if let Err(error) = result {
             let is_private_ca = self.policy.trust.uses_private_ca(leaf, intermediates);

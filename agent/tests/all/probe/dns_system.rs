@@ -99,25 +99,24 @@ async fn dns_timeout_is_blamed_on_target_when_resolver_is_healthy() {
 }
 
 #[tokio::test]
-async fn broken_system_resolver_is_reported_as_agent_error() {
+async fn broken_system_resolver_is_skipped_or_reported_as_agent_error() {
     for code in [ResponseCode::Refused, ResponseCode::ServFail] {
         let broken_server = NameServer::udp(move |query: &[u8]| error_response(query, code)).await;
         let healthy_server = NameServer::udp(valid_udp_response).await;
-        // A healthy second server must not hide that the responding server is broken.
-        for servers in
-            [vec![broken_server.address], vec![broken_server.address, healthy_server.address]]
-        {
-            for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
-                let observation =
-                    check_with(settings_with_name_servers(&servers), json!({ "expect": expect }))
-                        .await;
-                assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
-                assert!(
-                    observation.details.is_none() && observation.sample.is_empty(),
-                    "{observation:?}"
-                );
-            }
+        for expect in [json!({}), json!({ "rcode": [code_name(code)] })] {
+            let settings = settings_with_name_servers(&[broken_server.address]);
+            let observation = check_with(settings, json!({ "expect": expect })).await;
+            assert_outcome(&observation, Outcome::Unsupported, Some(Reason::AgentFault));
+            assert!(
+                observation.details.is_none() && observation.sample.is_empty(),
+                "{observation:?}"
+            );
         }
+
+        let settings = settings_with_name_servers(&[broken_server.address, healthy_server.address]);
+        let observation = check_with(settings, json!({})).await;
+        assert_outcome(&observation, Outcome::Ok, None);
+        assert_eq!(observation.address, Some(healthy_server.address));
     }
 }
 

@@ -84,6 +84,28 @@ async fn registry_errors_are_not_domain_failures() {
 }
 
 #[tokio::test]
+async fn automatic_extension_only_counts_if_the_registrar_confirms_it() {
+    let expiring = Some(Reason::Of(&domain::EXPIRING));
+    for (registrar_response, outcome, reason) in [
+        (RDAP_RESPONSE.replace("2028", "2998"), Outcome::Ok, None),
+        (RDAP_RESPONSE.replace("2028", "2020"), Outcome::Fail, expiring),
+        ("not JSON".to_owned(), Outcome::Degraded, expiring),
+    ] {
+        let registrar =
+            Server::with_response(http_response("200 OK", "", &registrar_response)).await;
+        let registration = json!({
+            "status": ["auto renew period"],
+            "events": [{ "eventAction": "expiration", "eventDate": "2998-09-14T04:00:00Z" }],
+            "links": [{ "rel": "related", "href": registrar.url("/domain/shop.com") }],
+        });
+        let registry =
+            Server::with_response(http_response("200 OK", "", &registration.to_string())).await;
+        let fields = json!({ "kind": "domain", "interval": "1h", "domain": { "server": registry.url("/") } });
+        assert_outcome(&check("shop.com", fields).await, outcome, reason);
+    }
+}
+
+#[tokio::test]
 async fn suspended_domain_fails_check() {
     assert_failed(
         &check_domain("held.com", "2998-09-14T04:00:00Z", (7, 30)).await,

@@ -227,15 +227,38 @@ async fn tls_alerts_and_non_tls_responses_report_specific_reasons() {
 }
 
 #[tokio::test]
-async fn redirects_may_upgrade_but_not_downgrade_tls() {
-    let http_server = Server::with_response(ok_response("")).await;
+async fn downgrade_is_followed_unless_it_would_expose_a_secret() {
+    let http_server = Server::with_handler(|request| {
+        if request.contains("hunter2") { redirect(500, "/") } else { ok_response("") }
+    })
+    .await;
     let ca = TestCa::new();
-    let downgrade = redirect(302, &http_server.url("/"));
-    let server = https_server(ca.acceptor(&["good.test"]), downgrade).await;
-    let observation = check_https(&context_with_ca(&ca), &server, json!({})).await;
-    assert_failed(&observation, Reason::RedirectDowngrade);
+    let bearer = json!({ "http": { "auth": { "bearer": "hunter2" } } });
+    let post = json!({ "http": { "method": "POST", "body": "hunter2" } });
+    for (status, path, overrides, is_followed) in [
+        ("302 Found", "/", &bearer, true),
+        ("302 Found", "/", &post, true),
+        ("307 Temporary Redirect", "/", &post, false),
+        ("302 Found", "/?token=abc", &bearer, false),
+    ] {
+        // Cookies ignore the port and scheme, so this one matches the HTTP server.
+        let headers = format!("Location: {}\r\nSet-Cookie: a=hunter2\r\n", http_server.url(path));
+        let server =
+            https_server(ca.acceptor(&["127.0.0.1"]), http_response(status, &headers, "")).await;
+        let spec = monitor(&format!("https://{}/", server.address), overrides.clone());
+        let observation = probe::run(&context_with_ca(&ca), &spec, &check_id()).await;
+        if is_followed {
+            assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
+            assert_eq!(observation.message, "followed a redirect from https to http");
+        } else {
+            assert_failed(&observation, Reason::RedirectDowngrade);
+        }
+    }
+}
 
-    // Redirecting from HTTP to HTTPS is common and allowed.
+#[tokio::test]
+async fn redirect_may_upgrade_to_tls() {
+    let ca = TestCa::new();
     let tls_server = https_server(ca.acceptor(&["good.test"]), ok_response("safe")).await;
     let upgrade_server = Server::with_response(redirect(
         301,

@@ -81,7 +81,9 @@ async fn altered_signature_is_rejected() {
 async fn server_without_the_private_key_is_rejected() {
     let Warm { context, certificate, .. } = warm_up().await;
     let provider = Arc::new(hyperverge_trust::crypto_provider());
-    let other_key = KeyPair::generate().expect("a key").serialize_der();
+    let other_key = KeyPair::generate_for(crate::support::certificates::ALGORITHM)
+        .expect("a key")
+        .serialize_der();
     let other_key = PrivateKeyDer::try_from(other_key).expect("a key");
     let signer = provider.key_provider.load_private_key(other_key).expect("a key");
     let resolver = SingleCertAndKey::from(CertifiedKey::new(vec![certificate], signer));

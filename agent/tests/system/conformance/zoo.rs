@@ -318,8 +318,8 @@ async fn weak_keys_signatures_and_tls_versions_are_rejected() {
         ("-newkey rsa:1024", "-sha256", &all_ciphers, "of only 1024 bits"),
         (EC, "-sha256", &["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"], old_version_message),
         (EC, "-sha256", &["-tls1", "-cipher", "ALL:@SECLEVEL=0"], old_version_message),
-        // This cipher suite lacks forward secrecy.
-        (RSA, "-sha256", &["-tls1_2", "-cipher", "AES128-SHA"], "no TLS cipher"),
+        // Browsers don't have this cipher suite either.
+        (RSA, "-sha256", &["-tls1_2", "-cipher", "DHE-RSA-AES128-SHA"], "no TLS cipher"),
     ];
 
     for (key, digest, options, expected) in cases {

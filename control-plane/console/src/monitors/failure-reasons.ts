@@ -41,6 +41,8 @@ const REASON_LABELS: Record<string, readonly [string, string?]> = {
   tls_incomplete_chain: ["chain incomplete"],
   tls_revoked: ["certificate revoked"],
   http_headers_too_large: ["headers too large"],
+  http_challenge: ["firewall challenge"],
+  unsupported_tls: ["TLS algorithms not supported", "TLS not supported"],
   domain_ends: ["domain expires soon"],
   domain_not_registered: ["domain not registered", "not registered"],
   ntp_unsynchronised: ["clock not synchronised"],

@@ -28,8 +28,8 @@ pub use cross_check::{CrossCheck, LatestOutcome, OngoingFailure, unverified_regi
 pub use marks::{ConfirmationCheckId, ConfirmationDedup};
 pub use rounds::{ExtraCheck, LatestResults, RecentRound, Trigger, accepts_extra_checks};
 pub use streak::{
-    CheckReport, LatestCheck, MAX_REPORT_AGE, ReportDisposition, SlotReport, StateRow,
-    StreakCounter, TOKEN_SERVER_REASON, is_inconclusive,
+    CHALLENGE_REASON, CheckReport, LatestCheck, MAX_REPORT_AGE, ReportDisposition, SlotReport,
+    StateRow, StreakCounter, TOKEN_SERVER_REASON, is_inconclusive, is_obstacle,
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub use view::{

@@ -225,11 +225,21 @@ pub enum ReportDisposition {
 /// Reason code for a check that couldn't obtain an access token.
 pub const TOKEN_SERVER_REASON: &str = "token_server";
 
+/// Reason code for a check that a firewall answered with a challenge page.
+pub const CHALLENGE_REASON: &str = "http_challenge";
+
+/// Returns `true` if something in front of the target stopped the check. This says nothing about the
+/// target or the agent, but it probably stops other clients too.
+pub fn is_obstacle(reason: &str) -> bool {
+    matches!(reason, TOKEN_SERVER_REASON | CHALLENGE_REASON)
+}
+
 /// Returns `true` if `reason` describes a problem that is unrelated to the target's health.
 pub fn is_inconclusive(reason: &str) -> bool {
     reason.starts_with("policy")
         || reason.starts_with("unsupported")
-        || matches!(reason, "agent_fault" | TOKEN_SERVER_REASON)
+        || reason == "agent_fault"
+        || is_obstacle(reason)
 }
 
 /// Counts consecutive failures and successes for one monitor, region and revision. Expects reports

@@ -7,8 +7,7 @@
 //! | Has never been able to check the target | No |
 //! | Has only revoked agents | No |
 
-use super::TOKEN_SERVER_REASON;
-use super::is_inconclusive;
+use super::{is_inconclusive, is_obstacle};
 use crate::time::Timestamp;
 use crate::words::string_enum;
 use hyperverge_protocol::outcome::Outcome;
@@ -67,7 +66,8 @@ pub fn vote_exclusions(regions: &[VoteEligibility]) -> Vec<Option<VoteExclusion>
 /// problem.
 pub fn can_check_target(outcome: Outcome, reason: Option<&str>) -> Option<bool> {
     match (outcome, reason) {
-        (_, Some("agent_fault" | "policy_rate" | TOKEN_SERVER_REASON)) => None,
+        (_, Some("agent_fault" | "policy_rate")) => None,
+        (_, Some(reason)) if is_obstacle(reason) => None,
         (Outcome::Policy | Outcome::Unsupported, _) => Some(false),
         (_, reason) => Some(!reason.is_some_and(is_inconclusive)),
     }

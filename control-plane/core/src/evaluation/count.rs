@@ -2,8 +2,8 @@
 
 use super::OutdatedHistory;
 use crate::correlation::{
-    CheckReport, LatestCheck, MAX_REPORT_AGE, MonitorRegion, RegionState, SlotReport, StateRow,
-    StreakCounter, Thresholds, confirmation, is_inconclusive,
+    CHALLENGE_REASON, CheckReport, LatestCheck, MAX_REPORT_AGE, MonitorRegion, RegionState,
+    SlotReport, StateRow, StreakCounter, Thresholds, confirmation, is_inconclusive,
 };
 use crate::failure_rate::{FailureRateRule, RecentChecks};
 use crate::ids::RegionId;
@@ -139,10 +139,14 @@ fn recovery_row_after_edit(
     })
 }
 
-/// Returns when the current consecutive failures started, unless they are unrelated to the target's
-/// health.
+/// Returns when the current consecutive failures started, if they are worth confirming. A firewall's
+/// challenge is, because it also stops real clients.
 fn failing_since(row: Option<&StateRow>) -> Option<Timestamp> {
     let row = row.filter(|row| row.failures > 0)?;
     let inconclusive = row.reason.as_deref().is_some_and(is_inconclusive);
-    if inconclusive { None } else { row.streak_started_at }
+    if inconclusive && row.reason.as_deref() != Some(CHALLENGE_REASON) {
+        None
+    } else {
+        row.streak_started_at
+    }
 }

@@ -29,6 +29,9 @@ pub struct Certificate {
     pub expires_at: Timestamp,
     /// The certificate's total validity period, or `None` if the agent is too old to report it.
     pub lifetime: Option<TimeDelta>,
+    /// Whether this is a CA's certificate that expires before the leaf. `lifetime` is still the
+    /// leaf's, because renewing the leaf also replaces its chain.
+    pub is_intermediate: bool,
 }
 
 /// The expiry warnings already raised for a monitor's certificate.
@@ -76,6 +79,17 @@ pub struct Plan {
 }
 
 impl Certificate {
+    /// Returns `true` if the certificate has expired, but may be gone: it was only seen while it was
+    /// valid, or during an outage that has since ended.
+    pub fn may_be_replaced(
+        self,
+        seen_at: Timestamp,
+        verdict_since: Timestamp,
+        now: Timestamp,
+    ) -> bool {
+        self.expires_at <= now && seen_at < verdict_since.max(self.expires_at)
+    }
+
     /// Returns how many warnings should have been raised by `now`.
     fn warnings_due(self, now: Timestamp) -> i64 {
         let first_threshold =
@@ -85,11 +99,18 @@ impl Certificate {
     }
 }
 
-/// Returns `true` if automatic certificate warnings apply to the monitor.
-pub fn is_applicable(spec: &MonitorSpec) -> bool {
-    let has_custom_warning =
-        spec.warn.certificate_days.is_some() || spec.warn.certificate_share.is_some();
-    spec.enabled && !has_custom_warning && !spec.invert && spec.tls.verify && spec.http.verify
+/// Returns `true` if an automatic warning may be raised for the monitor, given its `earliest`
+/// certificate. A monitor's own threshold replaces the warnings for the certificates that it covers.
+fn is_applicable(spec: &MonitorSpec, earliest: Option<&Certificate>, now: Timestamp) -> bool {
+    let warn = &spec.warn;
+    if warn.certificate_days.is_some() || warn.certificate_share.is_some() {
+        let covers_chain = warn.chain_days.is_some() || warn.chain_share.is_some();
+        let is_due_leaf = |cert: &Certificate| !cert.is_intermediate && cert.warnings_due(now) > 0;
+        if covers_chain || earliest.is_some_and(is_due_leaf) {
+            return false;
+        }
+    }
+    spec.enabled && !spec.invert && spec.tls.verify && spec.http.verify
 }
 
 /// Plans the monitor's certificate warning at `now`.
@@ -110,7 +131,8 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     };
     let unchanged = (Condition::Unchanged, Some(warning_state));
 
-    if !input.is_enabled || !is_applicable(spec) {
+    let earliest = input.certificates.values().flatten().min();
+    if !input.is_enabled || !is_applicable(spec, earliest, now) {
         let resolution = resolution_for("certificate expiry warnings were turned off");
         return (
             resolution.resolve_without_recovery(IncidentCloseReason::RuleDisabled),
@@ -120,7 +142,7 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     if input.certificates.is_empty() {
         return unchanged;
     }
-    let Some(&earliest) = input.certificates.values().flatten().min() else {
+    let Some(&earliest) = earliest else {
         return (
             resolution_for("the monitor no longer uses TLS")
                 .resolve_without_recovery(IncidentCloseReason::SubjectChanged),
@@ -169,10 +191,11 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
 
 fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
     let remaining = certificate.expires_at - now;
+    let noun = if certificate.is_intermediate { "intermediate certificate" } else { "certificate" };
     let expiry = if remaining > TimeDelta::ZERO {
-        format!("certificate expires in {}", format_elapsed(remaining))
+        format!("{noun} expires in {}", format_elapsed(remaining))
     } else {
-        "certificate has expired".to_owned()
+        format!("{noun} has expired")
     };
     let regions = region_views(input, |cert| cert.warnings_due(now) > 0, &expiry, now);
     let is_global = regions.iter().all(|region| region.state == RegionState::Degraded);

@@ -1,7 +1,7 @@
 //! Classifies a monitor's problem, and decides when missing data warrants an incident.
 
 use crate::correlation::{
-    Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER_REASON, TOO_FEW_REGIONS, Verdict,
+    Evaluation, RegionState, RegionView, Scope, TOO_FEW_REGIONS, Verdict, is_obstacle,
 };
 use crate::recovery::FailedRegion;
 use crate::time::{TimeDelta, Timestamp};
@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 pub const UNCONFIRMED_AFTER: TimeDelta = TimeDelta::from_mins(2);
 /// How long a monitor may have no data before users are notified.
 pub const NO_DATA_AFTER: TimeDelta = TimeDelta::from_mins(5);
-/// How long a monitor's token server may fail before users are notified. This is short, because the
-/// server's other clients are affected too.
-const NO_TOKEN_AFTER: TimeDelta = TimeDelta::from_secs(15);
+/// How long a token server or a firewall may stop a monitor's checks before users are notified. This
+/// is short, because other clients are affected too.
+const OBSTRUCTED_AFTER: TimeDelta = TimeDelta::from_secs(15);
 
 /// The kind of problem behind a monitor's incident, ordered from least to most severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,9 +57,9 @@ impl Finding {
             (Verdict::Up, 0) => None,
             (Verdict::Up, _) => Some(Self::Local),
             (Verdict::Unknown, 0)
-                if Self::no_data_cause(evaluation).as_deref() == Some(TOKEN_SERVER_REASON) =>
+                if Self::no_data_cause(evaluation).as_deref().is_some_and(is_obstacle) =>
             {
-                has_lasted(NO_TOKEN_AFTER).then_some(Self::NoData)
+                has_lasted(OBSTRUCTED_AFTER).then_some(Self::NoData)
             }
             (Verdict::Unknown, 0) => has_lasted(NO_DATA_AFTER).then_some(Self::NoData),
             (Verdict::Unknown, _) => has_lasted(UNCONFIRMED_AFTER).then_some(Self::Unconfirmed),

@@ -2,7 +2,7 @@
 
 use super::{CrashLoop, Details, DetectionDelay, Finding, OpenIncident, RecoveryText};
 use crate::agreement::{RegionValue, Split, describe_reason};
-use crate::correlation::TOKEN_SERVER_REASON;
+use crate::correlation::is_obstacle;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB_REGION_NAME;
 use crate::notification::{explain_reason, summarise_failure};
@@ -107,10 +107,10 @@ fn region_failure_clause(region: &RegionView) -> String {
 /// Describes the regions without data, for example
 /// `us-east has no agent online, ap-south has not reported yet`.
 fn describe_missing_data(evaluation: &Evaluation) -> String {
-    // For token errors, use the agent's message, because it identifies the token server.
-    let lacks_token = |region: &&RegionView| region.reason.as_deref() == Some(TOKEN_SERVER_REASON);
-    let token_server = evaluation.regions_in(RegionState::Unknown).find(lacks_token);
-    if let Some(message) = token_server.and_then(|region| region.message.clone()) {
+    // The agent's message identifies the token server or the firewall.
+    let is_obstructed = |region: &&RegionView| region.reason.as_deref().is_some_and(is_obstacle);
+    let obstructed = evaluation.regions_in(RegionState::Unknown).find(is_obstructed);
+    if let Some(message) = obstructed.and_then(|region| region.message.clone()) {
         return message;
     }
 

@@ -1,6 +1,6 @@
 //! Determines the severity of an incident.
 
-use crate::correlation::{Scope, TOKEN_SERVER_REASON, Verdict};
+use crate::correlation::{Scope, Verdict, is_obstacle};
 use crate::severity::Severity;
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ pub(crate) fn severity_with_cause(
     labels: &BTreeMap<String, String>,
 ) -> Severity {
     match cause {
-        Some(TOKEN_SERVER_REASON) => severity(Verdict::Down, Scope::Global, labels),
+        Some(cause) if is_obstacle(cause) => severity(Verdict::Down, Scope::Global, labels),
         _ => severity(verdict, scope, labels),
     }
 }

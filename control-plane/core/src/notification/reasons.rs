@@ -3,7 +3,9 @@
 use super::NoticeRegion;
 use super::failure_summary::summarise;
 use crate::agreement::{self, RegionValue, Split};
-use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOKEN_SERVER_REASON, TOO_FEW_REGIONS};
+use crate::correlation::{
+    CHALLENGE_REASON, DISTRUSTED, FAILURE_RATE, TOKEN_SERVER_REASON, TOO_FEW_REGIONS,
+};
 use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::legacy;
@@ -91,6 +93,8 @@ fn explain_check_reason(reason: Reason) -> &'static str {
         Reason::Assertion => "an assertion failed",
         Reason::Schema => "the response does not match the schema",
         Reason::TokenServer => "the OAuth token request failed",
+        Reason::HttpChallenge => "a firewall answered with a challenge page",
+        Reason::UnsupportedTls => "the server only offers TLS algorithms that the agent lacks",
         Reason::Inverted => "the target is reachable but should not be",
         Reason::SomeAddresses => "some of the host's IP addresses are failing",
         Reason::PolicyAddress => "the agent's egress policy blocks this IP address",
@@ -173,6 +177,10 @@ pub(super) fn suggested_fix(reason: &str) -> Option<&'static str> {
         TOKEN_SERVER_REASON => {
             "Check the OAuth server and the monitor's `client_id` and `client_secret`."
         }
+        CHALLENGE_REASON => {
+            "Add a firewall exception for the agents' IP addresses, or for a secret header that the monitor sends."
+        }
+        "unsupported_tls" => "Enable an ECDHE cipher suite with AES-GCM or ChaCha20 on the server.",
         "agent_fault" => "The agent reported an internal error. Check its logs.",
         _ if reason.starts_with("policy") => {
             "Allow the target under [egress] in /etc/hyperverge/agent.toml on the agent's host."

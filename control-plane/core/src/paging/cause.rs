@@ -131,7 +131,8 @@ impl Cause {
         let state = match verdict {
             Verdict::Down => "are down",
             Verdict::Degraded => "are degraded",
-            Verdict::Up | Verdict::Unknown => "are failing",
+            Verdict::Unknown => "cannot be checked",
+            Verdict::Up => "are failing",
         };
 
         let sentence = format!("{} {state}", self.describe_members(member_count));
@@ -165,7 +166,8 @@ impl Cause {
             _ if self.kind == CauseKind::TokenServer => "could not be checked",
             Verdict::Down => "were down",
             Verdict::Degraded => "were degraded",
-            Verdict::Up | Verdict::Unknown => "failed",
+            Verdict::Unknown => "could not be checked",
+            Verdict::Up => "failed",
         };
         format!("{} {state}", self.describe_members(member_count))
     }
@@ -429,10 +431,15 @@ pub(super) fn start_sort_key(candidate: &Candidate) -> (Timestamp, IncidentId) {
 }
 
 /// Returns the verdict to use in a group's summary.
-pub(super) fn group_verdict(low_priority: bool, all_degraded: bool) -> Verdict {
-    match (low_priority, all_degraded) {
-        (false, _) => Verdict::Down,
-        (true, true) => Verdict::Degraded,
-        (true, false) => Verdict::Up,
+pub(super) fn group_verdict(
+    low_priority: bool,
+    all_degraded: bool,
+    all_challenged: bool,
+) -> Verdict {
+    match low_priority {
+        false => Verdict::Down,
+        true if all_degraded => Verdict::Degraded,
+        true if all_challenged => Verdict::Unknown,
+        true => Verdict::Up,
     }
 }

@@ -238,6 +238,9 @@ pub struct GroupingAttributes {
     /// data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_server: Option<String>,
+    /// Whether a firewall answers the monitor's checks with a challenge page.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_challenged: bool,
     /// The target's hostname, in lowercase.
     pub host: Option<String>,
     /// The IP addresses that the hostname resolved to.

@@ -13,7 +13,8 @@ use super::{
 };
 use crate::correlation::confirmation::LastConfirmation;
 use crate::correlation::{
-    LatestOutcome, LatestResults, Scope, TOKEN_SERVER_REASON, TOO_FEW_REGIONS, Verdict,
+    CHALLENGE_REASON, LatestOutcome, LatestResults, Scope, TOKEN_SERVER_REASON, TOO_FEW_REGIONS,
+    Verdict,
 };
 use crate::ids::{GroupId, IncidentId, MonitorId};
 use crate::incident::{Finding, Incident, Track, recovery_window, severity};
@@ -531,6 +532,7 @@ fn target_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAtt
         regions: regions.names,
         are_regions_unverified: regions.is_unverified,
         failure: describe_failure(incident),
+        is_challenged: incident.cause.as_deref() == Some(CHALLENGE_REASON),
         ..GroupingAttributes::default()
     }
 }

@@ -128,7 +128,9 @@ fn step_for_pending_notifications<'a>(
         return match step_for_new_warning(candidate, phase, *opening_notification, graph, now) {
             step if is_due(candidate, phase, opening_notification, now) => step,
             NotificationStep::Announce { .. }
-                if candidate.is_degraded() || candidate.attributes.token_server.is_some() =>
+                if candidate.is_degraded()
+                    || candidate.attributes.token_server.is_some()
+                    || candidate.attributes.is_challenged =>
             {
                 NotificationStep::WarningPending
             }

@@ -20,10 +20,10 @@ const NOTIFICATION_IDS_SQL: &str =
 /// Selects status pages with their groups and each group's monitor IDs.
 const PAGES_SQL: &str = "SELECT json_object('name', slug, 'title', title, 'published', published,
         'host', (SELECT domain FROM status_page_cname c WHERE c.status_page_id = p.id LIMIT 1),
-        'groups', (SELECT json_group_array(json_object('name', g.name, 'monitors',
-                (SELECT json_group_array(CAST(m.monitor_id AS INTEGER)) FROM
-                    (SELECT * FROM monitor_group ORDER BY weight, id) m WHERE m.group_id = g.id)))
-            FROM (SELECT * FROM \"group\" ORDER BY weight, id) g WHERE g.status_page_id = p.id)
+        'groups', json((SELECT json_group_array(json(json_object('name', g.name, 'monitors',
+                json((SELECT json_group_array(CAST(m.monitor_id AS INTEGER) ORDER BY m.weight, m.id)
+                    FROM monitor_group m WHERE m.group_id = g.id)))) ORDER BY g.weight, g.id)
+            FROM \"group\" g WHERE g.status_page_id = p.id))
         ) AS page FROM status_page p ORDER BY id";
 
 /// Maximum number of SQLite instructions per statement when reading an uploaded database.

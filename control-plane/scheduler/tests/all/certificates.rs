@@ -26,6 +26,16 @@ async fn observe_certificate(
     remaining_s: i64,
     lifetime_s: i64,
 ) -> Vec<String> {
+    observe_chain(env, monitors, [remaining_s; 2], lifetime_s).await
+}
+
+/// Like [`observe_certificate`], with the remaining times of both the leaf and its chain.
+async fn observe_chain(
+    env: &mut MultiRegionFixture,
+    monitors: &[MonitorId],
+    [remaining_s, chain_remaining_s]: [i64; 2],
+    lifetime_s: i64,
+) -> Vec<String> {
     let sent_before = env.outbox().await.len();
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
@@ -39,7 +49,12 @@ async fn observe_certificate(
         complete_through: None,
     };
 
-    let tls = TlsDetails { fingerprint: vec![7; 32].into(), lifetime_s, ..TlsDetails::default() };
+    let tls = TlsDetails {
+        fingerprint: vec![7; 32].into(),
+        lifetime_s,
+        chain_expires_s: now.as_secs() + chain_remaining_s,
+        ..TlsDetails::default()
+    };
     let details = Details { tls: Some(tls), ..Details::default() }.encode_to_vec();
     let result = |monitor_id, slot: i64| NewResult {
         monitor_id,
@@ -106,6 +121,37 @@ async fn shared_expiring_certificate_warns_twice_and_resolves_on_renewal() {
             observe_certificate(&mut env, &ids, 90 * DAY, 90 * DAY).await,
             ["hook resolved shop"]
         );
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn expiring_intermediate_warns_despite_a_threshold_for_the_leaf() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let leaf_threshold = json!({ "warn": { "certificate_days": 21 } });
+        let shop = [env.create_monitor("shop", "shop.example", leaf_threshold).await];
+        env.set_failing_regions(&shop, &[]).await;
+        let sent = observe_chain(&mut env, &shop, [60 * DAY, 8 * DAY], 90 * DAY).await;
+        assert_eq!(sent, ["hook opened shop"]);
+        let (_, warning) = env.outbox().await.remove(0);
+        assert!(warning.summary.contains("intermediate certificate expires"), "{warning:?}");
+        let sent = observe_chain(&mut env, &shop, [60 * DAY; 2], 90 * DAY).await;
+        assert_eq!(sent, ["hook resolved shop"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn certificate_that_was_replaced_to_end_an_outage_is_not_called_expired() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let shop = [env.create_monitor("shop", "shop.example", json!({})).await];
+        env.set_failing_regions(&shop, &[0]).await;
+        observe_certificate(&mut env, &shop, -HOUR, 90 * DAY).await;
+        env.set_failing_regions(&shop, &[]).await;
+        certificates::run_once(&env.base.shared, &mut Default::default()).await.unwrap();
+        assert_eq!(env.incidents().await.len(), 1);
     })
     .await;
 }

@@ -55,10 +55,27 @@ pub struct HttpOptions {
     /// Its value is shown for failed checks.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub node_header: Option<String>,
+    /// How to treat a firewall's challenge page.
+    #[serde(skip_serializing_if = "is_default")]
+    pub challenge: Challenge,
     /// Whether to expand `{{uuid}}` and time placeholders such as `{{now}}` in the target, headers
     /// and body.
     #[serde(skip_serializing_if = "is_default")]
     pub placeholders: bool,
+}
+
+/// How to treat a challenge page from AWS WAF, Cloudflare or Vercel.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub enum Challenge {
+    /// Reports no data, because the request didn't reach the service.
+    #[default]
+    Unknown,
+    /// Fails the check, for a service whose real clients would be challenged too.
+    Fail,
+    /// Judges the challenge like any other response.
+    Ignore,
 }
 
 /// An HTTP request method.
@@ -116,7 +133,8 @@ impl HttpOptions {
         let auth = self.auth.clone();
         let proxy = self.proxy.clone();
         let redirects_within = self.redirects_within.clone();
-        Self { auth, proxy, redirects_within, verify: self.verify, ..Self::default() }
+        let Self { verify, challenge, .. } = *self;
+        Self { auth, proxy, redirects_within, verify, challenge, ..Self::default() }
     }
 
     /// Returns the names of all `{{…}}` placeholders in `url`, the headers, the body and the
@@ -151,6 +169,7 @@ impl Default for HttpOptions {
             stream: false,
             identify: true,
             node_header: None,
+            challenge: Challenge::Unknown,
             placeholders: false,
         }
     }

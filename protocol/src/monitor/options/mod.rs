@@ -17,7 +17,7 @@ mod tls;
 pub use auth::{Auth, AwsSigv4, Basic, Oauth2};
 pub use dns::{DnsOptions, DnsTransport, RecordType};
 pub use graphql::Graphql;
-pub use http::{HttpOptions, HttpVersion, Method};
+pub use http::{Challenge, HttpOptions, HttpVersion, Method};
 pub use icmp::IcmpOptions;
 pub use login::{LoginOptions, Security};
 pub use network::{Family, NetworkOptions};

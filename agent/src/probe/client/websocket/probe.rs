@@ -9,6 +9,7 @@ use crate::probe::failure::Failure;
 use crate::probe::{CheckId, Probe, ProbeContext, ProbeOutput};
 use ::http::header::AUTHORIZATION;
 use ::http::{HeaderName, HeaderValue};
+use hyperverge_agent_core::evaluator::Evaluator;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::monitor::{MonitorSpec, Security};
 use hyperverge_protocol::outcome::{Observation, Reason};
@@ -29,6 +30,7 @@ pub struct WebsocketProbe {
 /// A single connection attempt.
 struct Attempt<'a> {
     websocket: &'a Websocket,
+    evaluator: &'a Evaluator,
     /// Authentication and trace context headers.
     headers: Vec<(HeaderName, HeaderValue)>,
     /// The `WWW-Authenticate` values, set if the server responds with HTTP 401.
@@ -45,7 +47,13 @@ impl Dialogue for Attempt<'_> {
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        let upgrade = self.websocket.upgrade.send(&self.headers, &self.challenges, conn, deadline);
+        let upgrade = self.websocket.upgrade.send(
+            &self.headers,
+            self.evaluator,
+            &self.challenges,
+            conn,
+            deadline,
+        );
         let first_frame = upgrade.await?;
         self.websocket.exchange_messages(first_frame, conn, deadline).await
     }
@@ -101,8 +109,12 @@ impl WebsocketProbe {
             let credentials =
                 auth_headers.chain(digest_header.clone().map(|value| (AUTHORIZATION, value)));
             let headers = credentials.chain(check.traceparent()).collect();
-            let attempt =
-                Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
+            let attempt = Attempt {
+                websocket: &self.websocket,
+                evaluator: &self.server.evaluator,
+                headers,
+                challenges: OnceLock::new(),
+            };
             let result = self.server.check(&attempt, context, deadline, observation).await;
 
             let Some(auth_session) = auth_session.as_mut().filter(|_| digest_header.is_none())

@@ -9,6 +9,8 @@ use crate::probe::{ProbeContext, auth, limits};
 use ::http::{HeaderName, HeaderValue};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hyperverge_agent_core::evaluator::Evaluator;
+use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use memchr::memmem;
@@ -60,6 +62,7 @@ impl UpgradeRequest {
     pub(super) async fn send(
         &self,
         headers: &[(HeaderName, HeaderValue)],
+        evaluator: &Evaluator,
         challenges: &OnceLock<String>,
         conn: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
@@ -74,7 +77,7 @@ impl UpgradeRequest {
 
         loop {
             if let Some(end) = memmem::find(conn.received(), b"\r\n\r\n") {
-                return validate_response(conn, &key, challenges).map(|()| end + 4);
+                return validate_response(conn, &key, evaluator, challenges).map(|()| end + 4);
             }
             if conn.received().len() > limits::MAX_LINE_BYTES * 2 {
                 return Err(unexpected_response(conn, ""));
@@ -88,6 +91,7 @@ impl UpgradeRequest {
 fn validate_response(
     conn: &Conversation<'_>,
     key: &str,
+    evaluator: &Evaluator,
     challenges: &OnceLock<String>,
 ) -> Result<(), Failure> {
     let head = String::from_utf8_lossy(conn.response()).into_owned();
@@ -96,7 +100,7 @@ fn validate_response(
     let status = ["HTTP/1.1 ", "HTTP/1.0 "]
         .iter()
         .find_map(|version| status_line.strip_prefix(version))
-        .map(|rest| rest.get(..3).unwrap_or_default());
+        .and_then(|rest| rest.get(..3)?.parse::<u16>().ok());
     let headers = lines.filter_map(|line| line.split_once(':'));
     let values = |header_name: &'static str| {
         let matching_headers =
@@ -104,16 +108,18 @@ fn validate_response(
         matching_headers.map(|(_, value)| value.trim())
     };
 
-    if status == Some("401") {
+    if status == Some(401) {
         challenges.get_or_init(|| values("www-authenticate").collect::<Vec<_>>().join(", "));
     }
     match status {
-        Some("101") if status_line.starts_with("HTTP/1.1") => {}
-        Some("101") | None => return Err(unexpected_response(conn, "")),
+        Some(101) if status_line.starts_with("HTTP/1.1") => {}
+        Some(101) | None => return Err(unexpected_response(conn, "")),
         Some(status) => {
+            evaluator.check_challenge(status, |name| values(name).next().map(str::as_bytes))?;
             let message = format!(
-                "{} returned HTTP {status} instead of upgrading to WebSocket",
-                conn.display_name()
+                "{} returned {} instead of upgrading to WebSocket",
+                conn.display_name(),
+                Observed::HttpStatus(status)
             );
             return Err(Failure::target(Reason::Status, message));
         }

@@ -17,7 +17,7 @@ use ::http::response::Parts;
 use ::http::{Method, Request};
 use bytes::{Buf, Bytes};
 use h3::client::{RequestStream, SendRequest};
-use h3::error::{Code, StreamError};
+use h3::error::{Code, ConnectionError, LocalError, StreamError};
 use h3_quinn::{BidiStream, OpenStreams};
 use std::future::Future;
 use std::pin::Pin;
@@ -209,6 +209,11 @@ impl<'a> Exchange<'a> {
             | RequestError::Stream(StreamError::HeaderTooBig { .. }) => {
                 failure_builder.headers_too_large()
             }
+            RequestError::Stream(StreamError::ConnectionError { 0: error, .. })
+                if is_oversized_frame(error) =>
+            {
+                failure_builder.headers_too_large()
+            }
             RequestError::Stream(StreamError::RemoteTerminate { code, .. }) => {
                 classify_error_code(failure_builder, *code, "aborted the request")
             }
@@ -239,6 +244,11 @@ impl<'a> Exchange<'a> {
             _ => failure_builder.malformed(),
         }
     }
+}
+
+fn is_oversized_frame(error: &ConnectionError) -> bool {
+    let ConnectionError::Local { error, .. } = error else { return false };
+    matches!(error, LocalError::Application { code: Code::H3_EXCESSIVE_LOAD, .. })
 }
 
 fn classify_error_code(failure_builder: FailureBuilder<'_>, code: Code, action: &str) -> Failure {

@@ -2,6 +2,7 @@
 import {
   type Kind,
   type Security,
+  challengeValues,
   dnsTransportValues,
   httpVersionValues,
   methodValues,
@@ -221,6 +222,14 @@ export const ADVANCED_REQUEST_FIELDS: FieldDefinition[] = [
         path: "http.node_header",
         label: "Header that identifies the backend",
         example: "X-Served-By",
+      },
+      {
+        path: "http.challenge",
+        label: "Result of a firewall challenge",
+        kinds: ["http", "flow", "websocket", "grpc"],
+        control: "select",
+        choices: toChoices(challengeValues),
+        defaultValue: "unknown",
       },
       {
         path: "http.stream",

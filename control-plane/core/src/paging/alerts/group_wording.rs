@@ -3,6 +3,7 @@
 
 use super::difference::{Alert, Member};
 use super::{AlertSnapshot, Reconciler};
+use crate::correlation::CHALLENGE_REASON;
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
 use crate::incident::Incident;
@@ -291,6 +292,7 @@ fn title_and_summary(
     let verdict = group_verdict(
         !is_outage,
         members.iter().all(|incident| incident.verdict == Verdict::Degraded),
+        members.iter().all(|incident| incident.cause.as_deref() == Some(CHALLENGE_REASON)),
     );
     let is_region_implicated = members.iter().any(|incident| {
         snapshot

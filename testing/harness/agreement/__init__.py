@@ -1,0 +1,1 @@
+"""Compares our checks with curl and Chromium."""
