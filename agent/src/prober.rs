@@ -39,6 +39,7 @@ impl RealProber {
             tls_features: crate::probe::tls::TlsFeatures {
                 post_quantum: config.tls.post_quantum,
                 revocation: config.tls.revocation,
+                revoked_file: Some(config.state_dir.join("revoked-certificates")),
             },
             registries: Some(config.domains.registries.trim().to_owned())
                 .filter(|url| !url.is_empty()),

@@ -47,7 +47,7 @@ def test_replica_kills_and_failover_lose_no_data() -> None:
 
 
 @pytest.mark.namespace
-@pytest.mark.parametrize("part", ["quick", "challenge"])
+@pytest.mark.parametrize("part", ["quick", "challenge", "restart"])
 def test_checks_agree_with_real_clients(part: str) -> None:
     run_module("harness.agreement", BIN_DIR, part)
 

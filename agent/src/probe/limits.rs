@@ -110,6 +110,8 @@ pub const CRL_IDLE_TIMEOUT: Duration = Duration::from_hours(50);
 pub const MAX_CRLS: usize = 12_288;
 /// Maximum number of revoked certificates in all lists, at six bytes each.
 pub const MAX_REVOKED_SERIALS: usize = 8_000_000;
+/// Maximum number of revoked certificates that are remembered without their lists.
+pub const MAX_KNOWN_REVOCATIONS: usize = 16_384;
 /// How long a server has to show that it only supports algorithms that the agent lacks.
 pub const LEGACY_TLS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum interval between checks for changes to the host's resolver configuration.

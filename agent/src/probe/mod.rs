@@ -105,7 +105,11 @@ impl Default for ProbeSettings {
             egress: EgressPolicy::default(),
             rules: HostRules::default(),
             roots: Roots::default(),
-            tls_features: tls::TlsFeatures { post_quantum: true, revocation: true },
+            tls_features: tls::TlsFeatures {
+                post_quantum: true,
+                revocation: true,
+                revoked_file: None,
+            },
             version: env!("CARGO_PKG_VERSION").to_owned(),
             resolver: None,
             name_servers: None,

@@ -19,6 +19,7 @@ mod clients;
 mod facts;
 mod groups;
 mod handshake;
+mod known_revocations;
 mod legacy;
 mod options;
 mod path;

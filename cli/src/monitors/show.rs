@@ -62,12 +62,17 @@ async fn print_open_incidents(client: &Client, id: &str) -> Result<()> {
 /// Describes the earliest certificate and domain expiry in the regions' latest checks.
 fn describe_expiries(regions: &MonitorRegions) -> Vec<String> {
     let details: Vec<Value> = regions.items.iter().map(|item| json!(item.details)).collect();
-    let certificate =
-        details.iter().filter_map(|details| details["tls"]["leaf_expires_s"].as_i64());
-    let certificate = certificate.filter(|seconds| *seconds > 0).min();
+    let earliest = |field: &str| {
+        let seconds = details.iter().filter_map(|details| details["tls"][field].as_i64());
+        let earliest_s = seconds.filter(|seconds| *seconds > 0).min()?;
+        Some(Timestamp(earliest_s.saturating_mul(1_000)))
+    };
+    let leaf = earliest("leaf_expires_s");
+    let chain = earliest("chain_expires_s").filter(|at| leaf.is_some_and(|leaf| at.0 < leaf.0));
     let domain = details.iter().filter_map(|details| details["domain"]["expires"].as_str());
     let expiries = [
-        ("Certificate", certificate.map(|seconds| Timestamp(seconds.saturating_mul(1_000)))),
+        ("Certificate", leaf),
+        ("Intermediate certificate", chain),
         ("Domain", domain.filter_map(|date| date.parse().ok()).min()),
     ];
 

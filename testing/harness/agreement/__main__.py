@@ -8,6 +8,7 @@ from harness.installation import new_installation
 
 from .challenge import check_alert
 from .memory import measure
+from .restart import check_restart
 from .verdicts import compare
 from .world import World, enter_namespace
 
@@ -17,7 +18,7 @@ def main() -> int:
     parser.add_argument(
         "programs", type=Path, help="the directory that contains the control plane and the agent"
     )
-    parser.add_argument("part", choices=["quick", "verdicts", "challenge", "memory"])
+    parser.add_argument("part", choices=["quick", "verdicts", "challenge", "restart", "memory"])
     arguments = parser.parse_args()
 
     enter_namespace()
@@ -27,6 +28,9 @@ def main() -> int:
         agent = installation.connect_agent("east", settings)
         if arguments.part == "challenge":
             check_alert(world)
+            return 0
+        if arguments.part == "restart":
+            check_restart(world, agent)
             return 0
         if arguments.part == "memory":
             return 0 if measure(world, agent) else 1

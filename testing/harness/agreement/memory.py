@@ -41,17 +41,18 @@ def measure(world: World, agent: Agent) -> bool:
     crl = world.root.revoke(serials).public_bytes(Encoding.DER)
 
     url = world.site(response(), world.tls(good))
+    common_fields = {"kind": "Monitor", "interval": f"{INTERVAL_SECONDS}s"}
     for first in range(0, MONITORS, BATCH):
         monitors = [
-            {"name": f"site-{n}", "target": f"{url}{n}", "interval": f"{INTERVAL_SECONDS}s"}
+            {"name": f"site-{n}", "target": f"{url}{n}", **common_fields}
             for n in range(first, first + BATCH)
         ]
-        api.call("POST", "apply", {"monitors": monitors})
+        api.call("POST", "apply", {"source": "sites", "resources": monitors})
     sleep(INTERVAL_SECONDS)
 
-    url = world.site(response(), world.tls(revoked))
-    monitor = api.create("monitors", {"name": "revoked", "target": url})
-    results = api.call("POST", f"monitors/{monitor}/check")["items"]
+    # The organisation is at its limit, so this can't be saved.
+    monitor = {"name": "revoked", "target": world.site(response(), world.tls(revoked))}
+    results = api.call("POST", "checks", monitor)["items"]
     assert "tls_revoked" in [result["reason"] for result in results], results
 
     with_list, without = peak_mb(agent), peak_mb(baseline)

@@ -135,6 +135,18 @@ fn decode_location(location: &[u8]) -> Cow<'_, str> {
 }
 
 impl Redirect<'_> {
+    /// Returns `true` if the new URL may contain a credential. A short value such as `key=home` only
+    /// counts if the previous request had it too.
+    fn has_key(&self) -> bool {
+        const MIN_KEY_BYTES: usize = 8;
+        let keys = |url: &Url| -> Vec<String> {
+            let spans = url_spans(url.as_str(), is_path_key).into_iter();
+            spans.map(|span| url.as_str()[span.range].to_owned()).collect()
+        };
+        let previous_keys = keys(&self.previous_hop.target.url);
+        keys(&self.url).iter().any(|key| key.len() >= MIN_KEY_BYTES || previous_keys.contains(key))
+    }
+
     /// Returns the next hop, provided that the monitor and the egress policy allow its target.
     pub(super) fn into_hop(
         self,
@@ -153,8 +165,7 @@ impl Redirect<'_> {
 
         let is_downgrade =
             self.previous_hop.target.url.scheme() == "https" && self.url.scheme() == "http";
-        let has_key = || !url_spans(self.url.as_str(), is_path_key).is_empty();
-        if is_downgrade && (self.include_body && self.has_body || has_key()) {
+        if is_downgrade && (self.include_body && self.has_body || self.has_key()) {
             let message = format!(
                 "{display_name} redirected from https to http, which would expose the request's body or key"
             );

@@ -35,10 +35,12 @@ pub struct TlsClients {
 }
 
 /// The parts of a handshake that an agent's operator can turn off.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct TlsFeatures {
     pub post_quantum: bool,
     pub revocation: bool,
+    /// Where to remember revoked certificates across restarts.
+    pub revoked_file: Option<std::path::PathBuf>,
 }
 
 #[derive(Default)]
@@ -88,7 +90,9 @@ impl TlsClients {
             default_trust: Arc::new(default_trust),
             insecure_trust: Arc::new(insecure_trust),
             caches: Mutex::default(),
-            revocations: features.revocation.then(Arc::default),
+            revocations: features
+                .revocation
+                .then(|| Arc::new(Revocations::new(features.revoked_file))),
         }
     }
 

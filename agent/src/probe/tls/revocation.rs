@@ -6,12 +6,14 @@
 
 use super::cache::{self, CacheKey, DigestCache};
 use super::certificate;
+use super::known_revocations::KnownRevocations;
 use super::path::IssuedBy;
 use super::verifier::TrustStore;
 use crate::clock;
 use crate::probe::{ProbeContext, http, limits};
 use rustls_pki_types::{CertificateDer, UnixTime};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
@@ -27,6 +29,7 @@ const MIN_ENTRY_BYTES: usize = 20;
 pub(in crate::probe) struct Revocations {
     state: Mutex<State>,
     downloads: Semaphore,
+    known: Arc<KnownRevocations>,
 }
 
 #[derive(Debug, Default)]
@@ -43,8 +46,6 @@ struct List {
     issuer_key: Option<CacheKey>,
     /// Sorted.
     revoked: Vec<SerialDigest>,
-    /// The entries that checks have met, which stay while `revoked` is being replaced.
-    matches: BTreeSet<SerialDigest>,
 }
 
 /// A list to download, and a verified chain with which to check that it is genuine.
@@ -57,13 +58,16 @@ struct Job {
     issuer_key: CacheKey,
 }
 
-impl Default for Revocations {
-    fn default() -> Self {
-        Self { state: Mutex::default(), downloads: Semaphore::new(limits::MAX_CRL_DOWNLOADS) }
-    }
-}
-
 impl Revocations {
+    /// Keeps the revoked certificates that checks meet in `file`.
+    pub(super) fn new(file: Option<PathBuf>) -> Self {
+        Self {
+            state: Mutex::default(),
+            downloads: Semaphore::new(limits::MAX_CRL_DOWNLOADS),
+            known: Arc::new(KnownRevocations::load(file)),
+        }
+    }
+
     /// Returns `true` if `leaf`, which `trust` has verified, is known to be revoked.
     pub(super) fn is_revoked(
         &self,
@@ -93,13 +97,12 @@ impl Revocations {
                 issuer_key: *issuer_key,
             });
         }
-        if list.issuer_key != Some(*issuer_key) {
-            return false;
+
+        let certificate = cache::digest([&issuer_key[..], &serial]);
+        if list.issuer_key == Some(*issuer_key) {
+            self.known.record(certificate, list.revoked.binary_search(&serial).is_ok());
         }
-        if list.revoked.binary_search(&serial).is_ok() {
-            list.matches.insert(serial);
-        }
-        list.matches.contains(&serial)
+        self.known.contains(&certificate)
     }
 
     /// Starts the downloads that handshakes have queued, in the background.
@@ -141,7 +144,8 @@ impl Revocations {
         // Free the old entries first, so that both never have to fit beside a large download.
         let room = {
             let lists = &mut self.lock().lists;
-            lists.entry(Arc::clone(&job.url)).or_default().revoked = Vec::new();
+            let list = lists.entry(Arc::clone(&job.url)).or_default();
+            (list.issuer_key, list.revoked) = (None, Vec::new());
             let stored: usize = lists.values().map(|list| list.revoked.len()).sum();
             limits::MAX_REVOKED_SERIALS.saturating_sub(stored)
         };
@@ -157,8 +161,6 @@ impl Revocations {
 
         let lists = &mut self.lock().lists;
         let list = lists.entry(Arc::clone(&job.url)).or_default();
-        // A certificate that was only on hold can leave the list.
-        list.matches.retain(|serial| revoked.binary_search(serial).is_ok());
         (list.issuer_key, list.revoked) = (Some(job.issuer_key), revoked);
         Ok(())
     }

@@ -239,7 +239,8 @@ async fn downgrade_is_followed_unless_it_would_expose_a_secret() {
         ("302 Found", "/", &bearer, true),
         ("302 Found", "/", &post, true),
         ("307 Temporary Redirect", "/", &post, false),
-        ("302 Found", "/?token=abc", &bearer, false),
+        ("302 Found", "/?key=home", &bearer, true),
+        ("302 Found", "/?token=x7Kq92mZ", &bearer, false),
     ] {
         // Cookies ignore the port and scheme, so this one matches the HTTP server.
         let headers = format!("Location: {}\r\nSet-Cookie: a=hunter2\r\n", http_server.url(path));

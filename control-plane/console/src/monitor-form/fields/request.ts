@@ -228,7 +228,7 @@ export const ADVANCED_REQUEST_FIELDS: FieldDefinition[] = [
         label: "Result of a firewall challenge",
         kinds: ["http", "flow", "websocket", "grpc"],
         control: "select",
-        choices: toChoices(challengeValues),
+        choices: toChoices(challengeValues, { unknown: "No data", fail: "Fail", ignore: "Ignore" }),
         defaultValue: "unknown",
       },
       {
