@@ -210,7 +210,7 @@ impl<'a> Exchange<'a> {
                 failure_builder.headers_too_large()
             }
             RequestError::Stream(StreamError::ConnectionError { 0: error, .. })
-                if is_oversized_frame(error) =>
+                if self.response.is_none() && is_oversized_frame(error) =>
             {
                 failure_builder.headers_too_large()
             }
