@@ -156,6 +156,8 @@ impl LocalAgent {
             let status = self.command().args(["enroll", "-"]).stdin(token).status().await?;
             ensure!(status.success(), "could not enrol the local agent");
             std::fs::remove_file(&token_path)?;
+            // An agent that was rejected would wait minutes to reconnect, so start it again.
+            self.stop_child().await;
         }
         ensure!(
             !was_token_issued || is_enrolled(&self.state_dir),
@@ -188,9 +190,13 @@ impl LocalAgent {
 
     /// Stops the agent gracefully so that it can deliver its final results, killing it after a
     /// timeout.
-    pub(super) async fn stop(self) {
+    pub(super) async fn stop(mut self) {
         self.set_failing(false);
-        if let Some(mut child) = self.child {
+        self.stop_child().await;
+    }
+
+    async fn stop_child(&mut self) {
+        if let Some(mut child) = self.child.take() {
             send_signal(&child, Signal::TERM);
             tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.ok();
         }

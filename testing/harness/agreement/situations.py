@@ -31,7 +31,6 @@ class Situation:
     proxy: str = ""
     # curl doesn't download revocation lists, so it gets this file.
     crl_file: str = ""
-    is_slow: bool = False
 
 
 def resolvers(world: World) -> Iterator[Situation]:
@@ -43,7 +42,7 @@ def resolvers(world: World) -> Iterator[Situation]:
     for labels, verdict in groups:
         for label in labels.split():
             target = url.replace(HOST, f"{label}.dns.example.com")
-            yield Situation(f"name servers: {label}", target, verdict, is_slow="silent" in label)
+            yield Situation(f"name servers: {label}", target, verdict)
     yield Situation("name with a trailing dot", url.replace(HOST, f"{HOST}."), "up")
 
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from .world import World
 
 REPO_ROOT = Path(__file__).resolve().parents[3]
 VERDICTS: dict[str, Verdict] = {"ok": "up", "degraded": "up", "fail": "down"}
+QUICK = re.compile(r"revo|private|(servfail|refused|referral)-ok|slow-nxdomain|has no certificate")
 
 
 def create_monitor(world: World, situation: Situation) -> str:
@@ -60,9 +62,10 @@ def find_problem(situation: Situation, ours: Verdict, others: list[Verdict]) -> 
 
 
 def compare(world: World, is_quick: bool) -> bool:
-    """A quick run leaves out Chromium and the slow situations."""
+    """A quick run leaves out Chromium, and the situations that the agent's own tests cover."""
     situations = [one for group in GROUPS for one in group(world)]
-    situations = [one for one in situations if not (is_quick and one.is_slow)]
+    if is_quick:
+        situations = [one for one in situations if one.difference or QUICK.search(one.name)]
     browser_verdicts = {} if is_quick else ask_chromium(situations)
     monitors = {one: create_monitor(world, one) for one in situations}
 
