@@ -224,7 +224,15 @@ async fn http_timings_are_accurate_under_load() {
 #[tokio::test]
 async fn https_timings_are_accurate_under_load() {
     let ca = TestCa::new();
-    let config = Arc::clone(ca.acceptor(&["slow.test"]).config());
+    // With more groups, rustls would ask for another key share, which the reference doesn't time.
+    let mut provider = hyperverge_trust::crypto_provider();
+    provider.kx_groups.truncate(1);
+    let config = ServerConfig::builder_with_provider(Arc::new(provider))
+        .with_safe_default_protocol_versions()
+        .expect("versions")
+        .with_no_client_auth()
+        .with_cert_resolver(Arc::clone(&ca.acceptor(&["slow.test"]).config().cert_resolver));
+    let config = Arc::new(config);
     let (address, actual_times) = start_target(DELAYS, Some(config));
     let context = context_with(ProbeSettings {
         roots: roots_with_pem(ca.pem().as_bytes()),
