@@ -195,6 +195,8 @@ async fn compare_responses(testbed: &Testbed, recording: &Recording) -> Result<(
     let mut differences =
         api_snapshot::find_differences(&testbed.client, &recording.responses).await?;
     differences.retain(|diff| !EXPECTED_DIFFERENCES.lines().any(|line| line == diff.as_str()));
+    // Backups are now on by default, and the first one may finish at any moment.
+    differences.retain(|diff| !diff.starts_with("readiness items backup "));
 
     let age = clock::now().duration_since(recording.agents_stopped_at.parse()?);
     if age < AGENT_LAG_PERIOD {
