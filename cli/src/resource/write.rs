@@ -159,6 +159,10 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
             edit_interactively(&client, &path, &current).await?
         } else {
             let mut patch = build_patch(&R::DEFINITION, &current, &resolve(&current)?);
+            teams::fill_patch(&client, R::PATH, &mut patch, &current).await?;
+            if R::DEFINITION.update == UpdateMethod::Patch {
+                mark_replaced_keys(&mut patch, &current);
+            }
             for edit in &list_edits {
                 for item in edit.missing_items(&current) {
                     let field = &edit.field;
@@ -171,7 +175,6 @@ pub(super) async fn edit<R: Resource>(args: EditArgs) -> Result<()> {
                 selection.confirm_warning(&warning)?;
             }
             R::prepare_edit(&mut patch, &current)?;
-            teams::fill_patch(&client, R::PATH, &mut patch, &current).await?;
             R::print_side_effects(&client, &patch, &current).await?;
             if selection.dry_run {
                 bulk::validate::<R>(&client, &id, &patch).await?;
@@ -215,14 +218,14 @@ fn build_patch(definition: &Definition, current: &Value, assignments: &[Assignme
         base[section] = current[section].clone();
         base["revision"] = current["revision"].clone();
     }
-    let mut patch = fields::apply(base, assignments.to_vec());
-    if definition.update == UpdateMethod::Patch {
-        // An assigned object replaces the old one, so the patch must remove the other keys.
-        for (field, value) in patch.as_object_mut().into_iter().flatten() {
-            *value = changes::mark_removed(&current[field], value);
-        }
+    fields::apply(base, assignments.to_vec())
+}
+
+/// Makes each assigned object replace the old one, by removing the old one's other keys.
+fn mark_replaced_keys(patch: &mut Value, current: &Value) {
+    for (field, value) in patch.as_object_mut().into_iter().flatten() {
+        *value = changes::mark_removed(&current[field], value);
     }
-    patch
 }
 
 /// Opens the resource in the user's editor, and saves the result. The file includes the revision,
@@ -306,7 +309,9 @@ mod tests {
         let current = json!({ "revision": 3, "templates": { "title": "t" },
             "config": { "token": "__redacted__", "channel": "#old" } });
         let assignments = fields::parse_assignments(&[assignment.to_owned()]).unwrap();
-        build_patch(&Definition::DEFAULT, &current, &assignments)
+        let mut patch = build_patch(&Definition::DEFAULT, &current, &assignments);
+        mark_replaced_keys(&mut patch, &current);
+        patch
     }
 
     #[test]
