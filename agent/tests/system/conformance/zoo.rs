@@ -319,7 +319,7 @@ async fn weak_keys_signatures_and_tls_versions_are_rejected() {
         (EC, "-sha256", &["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"], old_version_message),
         (EC, "-sha256", &["-tls1", "-cipher", "ALL:@SECLEVEL=0"], old_version_message),
         // Browsers don't have this cipher suite either.
-        (RSA, "-sha256", &["-tls1_2", "-cipher", "DHE-RSA-AES128-SHA"], "no TLS cipher"),
+        (RSA, "-sha256", &["-tls1_2", "-cipher", "ECDHE-RSA-AES128-SHA256"], "no TLS cipher"),
     ];
 
     for (key, digest, options, expected) in cases {

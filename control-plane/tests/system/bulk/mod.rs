@@ -99,7 +99,8 @@ fn assert_survives(payloads: Vec<Payload>, clients_per_org: usize, monitor_count
             let timed_out = is_full_size() && status == 503;
             assert!(timed_out || statuses.contains(&status), "{name}: {status} {body:.300}");
             let errors = body.matches("\"rule\":").count();
-            assert!(errors <= 1_000 + monitor_count, "{name}: {errors} errors");
+            let items = body.matches("\"id\":").count().max(monitor_count);
+            assert!(errors <= 1_000 + items, "{name}: {errors} errors");
         }
     }
 }
@@ -137,7 +138,7 @@ fn apply_caps_number_of_resources_and_reported_errors() {
     let server = serve_with_memory_limit(&site);
     let owner = site.create_organisation(&server, "first");
     let apply = |resources: Vec<Value>| {
-        owner.post(APPLY_PATH, &json!({ "source": "a", "resources": resources }))
+        owner.post(APPLY_PATH, &json!({ "source": "a", "strict": false, "resources": resources }))
     };
     let repeat_kind = |kind: &str, count| vec![json!({ "kind": kind }); count];
     let tiny_resources =

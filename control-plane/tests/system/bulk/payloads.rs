@@ -61,8 +61,10 @@ fn monitor_json(number: usize, fields: &str) -> String {
 pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
     let bytes = bytes - 200;
     let unlimited = usize::MAX;
-    let request =
-        |resources| format!(r#"{{"source":"a","dry_run":true,"resources":[{resources}]}}"#);
+    // Without `strict`, the response lists every resource, so it is as large as it can be.
+    let request = |resources| {
+        format!(r#"{{"source":"a","strict":false,"dry_run":true,"resources":[{resources}]}}"#)
+    };
     let many_fields = || join_items(bytes / 14, |n| format!("\"{n}\":0"));
     let long_name = |n| format!(r#"{{"kind":"Monitor","name":"{n}{}"}}"#, "a".repeat(1 << 19));
     let chain = |n| monitor_json(n, &format!(r#""depends_on":["m{}"],"x":0"#, n + 1));
@@ -138,7 +140,8 @@ pub(super) fn other_payloads() -> Vec<Payload> {
             "PATCH",
             monitors,
             format!(r#"{{"select":{{"ids":[{ids}]}},"change":{{}}}}"#),
-            &[422],
+            // Large updates run one at a time, and only wait so long for their turn.
+            &[200, 409],
         ),
         ("endless name", "PATCH", monitors, change(format!("\"{}\":0", "a".repeat(bytes))), &[413]),
         ("too deep", "PATCH", monitors, change(deeply_nested_field.clone()), &[413]),
