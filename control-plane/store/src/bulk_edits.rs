@@ -41,6 +41,11 @@ pub async fn delete(tx: &mut Tx, progress: Progress) -> Result<(), StoreError> {
     tx.execute(SQL, params![progress.organisation_id, progress.id]).await.map(drop)
 }
 
+pub async fn is_running(tx: &mut Tx, organisation: OrganisationId) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT id FROM bulk_edits WHERE organisation_id = $1";
+    Ok(tx.fetch_optional(SQL, params![organisation]).await?.is_some())
+}
+
 pub async fn exists(tx: &mut Tx) -> Result<bool, StoreError> {
     Ok(tx.fetch_optional("SELECT id FROM bulk_edits LIMIT 1", params![]).await?.is_some())
 }

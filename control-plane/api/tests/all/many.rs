@@ -9,6 +9,7 @@ use hyperverge_control_store::{params, suppressions};
 use hyperverge_test_fixtures::app::TestApp;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
 const DAY: TimeDelta = TimeDelta::from_days(1);
@@ -45,6 +46,11 @@ async fn bulk_update_reports_rejected_monitors_and_updates_rest() {
         bulk_update(body_with_ids(json!({ "name": "one" }))).await.assert_status(422).assert_field_error("change.name");
         let disable_result = bulk_update(body_with_ids(json!({ "enabled": false }))).await.assert_status(200).json();
         assert_eq!(disable_result, json!({ "changed": 3, "refused": [] }));
+
+        let unknown_id: Uuid = clock::new_id();
+        let body = json!({ "select": { "ids": [unknown_id, ids[0]] }, "change": { "interval": "9m" } });
+        let result = bulk_update(body).await.assert_status(200).json();
+        assert_eq!((&result["changed"], &result["refused"][0]["id"]), (&json!(1), &json!(unknown_id)));
         bulk_update(json!({ "select": {}, "change": {} })).await.assert_status(422).assert_field_error("select");
     })
     .await;

@@ -140,8 +140,7 @@ pub(super) fn other_payloads() -> Vec<Payload> {
             "PATCH",
             monitors,
             format!(r#"{{"select":{{"ids":[{ids}]}},"change":{{}}}}"#),
-            // Large updates run one at a time, and only wait so long for their turn.
-            &[200, 409],
+            &[200],
         ),
         ("endless name", "PATCH", monitors, change(format!("\"{}\":0", "a".repeat(bytes))), &[413]),
         ("too deep", "PATCH", monitors, change(deeply_nested_field.clone()), &[413]),

@@ -20,7 +20,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::audit::Diff;
 use hyperverge_control_store::bulk_edits::{self, Progress};
-use hyperverge_control_store::{BulkWrites, StoreError, Tx, monitor_revisions};
+use hyperverge_control_store::{BulkWrites, StoreError, Tx, monitor_revisions, monitors};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -40,19 +40,25 @@ pub(super) struct BulkUpdateResponse {
     /// The number of monitors that changed.
     changed: u32,
     /// The monitors that were not updated because validation failed.
-    refused: Vec<RejectedMonitor>,
+    pub(super) refused: Vec<RejectedMonitor>,
 }
 
 /// A monitor that could not be updated.
 #[derive(Serialize, ToSchema)]
 #[schema(as = RefusedMonitor)]
-struct RejectedMonitor {
+pub(super) struct RejectedMonitor {
     id: Uuid,
     /// The monitor's name, or an empty string if it does not exist.
     name: String,
     /// The validation errors. Once the response contains 1,000 errors, only the first error is
     /// listed for each remaining monitor.
     errors: Vec<FieldProblem>,
+}
+
+impl RejectedMonitor {
+    fn not_found(id: Uuid) -> Self {
+        Self { id, name: String::new(), errors: vec![FieldProblem::new("", "monitor not found")] }
+    }
 }
 
 /// An edit of many monitors. This is also its stored format.
@@ -75,6 +81,19 @@ struct Report {
 }
 
 impl BulkEdit {
+    /// Removes and returns the monitors that don't exist, so that the monitor limit bounds the
+    /// edit's size and its number of transactions.
+    pub(super) async fn take_missing(
+        &mut self,
+        api: &Api,
+    ) -> Result<Vec<RejectedMonitor>, Problem> {
+        let ids = self.monitors.iter().map(|(id, _)| *id).collect();
+        let mut tx = api.shared.store.read().await?;
+        let existing = monitors::names_by_id(&mut tx, self.caller.organisation, ids).await?;
+        let missing = self.monitors.extract_if(.., |(id, _)| !existing.contains_key(id));
+        Ok(missing.map(|(id, _)| RejectedMonitor::not_found(id.as_uuid())).collect())
+    }
+
     pub(super) async fn dry_run(&self, api: &Api) -> Result<BulkUpdateResponse, Problem> {
         let mut report = Report::default();
         for batch in self.monitors.chunks(BULK_UPDATE_BATCH_SIZE) {
@@ -106,24 +125,36 @@ impl BulkEdit {
     async fn store(&mut self, api: &Api) -> Result<Progress, Problem> {
         let organisation_id = self.caller.organisation;
         let progress = Progress { organisation_id, id: clock::new_id(), done: 0 };
-        let context = bulk_edits::encryption_context(organisation_id, progress.id);
 
         let queued_at = clock::monotonic();
         while queued_at.elapsed() < BULK_UPDATE_QUEUE_TIMEOUT {
-            let mut tx = api.shared.store.begin().await?;
-            self.started_at = Some(tx.now().await?);
-            let json = serde_json::to_vec(self).map_err(Problem::internal)?;
-            let sealed = api.shared.keys.encrypt(context.as_bytes(), &json);
-            if bulk_edits::insert(&mut tx, progress, &sealed).await? {
-                tx.commit().await?;
+            if self.try_store(api, progress).await? {
                 return Ok(progress);
             }
-            drop(tx);
             tokio::time::sleep(BULK_UPDATE_QUEUE_POLL_INTERVAL).await;
         }
         Err(Problem::conflict(
             "another bulk update is still running, so nothing was changed; try again later",
         ))
+    }
+
+    /// Returns `false` if the organisation has another edit. Waiting and encoding happen outside the
+    /// write transaction, which blocks ingest on SQLite.
+    async fn try_store(&mut self, api: &Api, progress: Progress) -> Result<bool, Problem> {
+        let store = &api.shared.store;
+        if bulk_edits::is_running(&mut store.read().await?, progress.organisation_id).await? {
+            return Ok(false);
+        }
+
+        self.started_at = Some(store.now().await?);
+        let json = serde_json::to_vec(self).map_err(Problem::internal)?;
+        let context = bulk_edits::encryption_context(progress.organisation_id, progress.id);
+        let sealed = api.shared.keys.encrypt(context.as_bytes(), &json);
+
+        let (_bulk_permit, mut tx) = api.bulk_writes.begin(store).await?;
+        let is_stored = bulk_edits::insert(&mut tx, progress, &sealed).await?;
+        tx.commit().await?;
+        Ok(is_stored)
     }
 
     /// Processes the remaining monitors of a stored edit.
@@ -181,8 +212,7 @@ impl BulkEdit {
         for (id, change) in batch {
             let id = id.as_uuid();
             let Some(monitor) = resource::load::<Monitor>(&mut ctx, id, Access::LOCK).await? else {
-                let errors = vec![FieldProblem::new("", "monitor not found")];
-                response.refused.push(RejectedMonitor { id, name: String::new(), errors });
+                response.refused.push(RejectedMonitor::not_found(id));
                 continue;
             };
 

@@ -79,15 +79,20 @@ pub(super) async fn patch_many(
         ));
     }
 
-    let edit = BulkEdit { caller, changes, monitors: Vec::from_iter(monitors), started_at: None };
-    if dry_run {
-        return edit.dry_run(&api).await.map(Json);
-    }
-    if caller.is_team_editor {
-        // Find any denial before the first batch commits.
-        edit.dry_run(&api).await?;
-    }
-    edit.start(api).await.map(Json)
+    let monitors = Vec::from_iter(monitors);
+    let mut edit = BulkEdit { caller, changes, monitors, started_at: None };
+    let missing = edit.take_missing(&api).await?;
+    let mut response = if dry_run {
+        edit.dry_run(&api).await?
+    } else {
+        if caller.is_team_editor {
+            // Find any denial before the first batch commits.
+            edit.dry_run(&api).await?;
+        }
+        edit.start(api).await?
+    };
+    response.refused.extend(missing);
+    Ok(Json(response))
 }
 
 impl MonitorSelector {
