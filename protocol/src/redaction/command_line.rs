@@ -2,6 +2,7 @@
 
 use super::MASK;
 use super::fields::names;
+use std::ops::Range;
 
 /// Short options that take a password, each with the start of its program's or subcommand's name.
 const PASSWORD_OPTIONS: [(&str, &str); 8] = [
@@ -23,14 +24,15 @@ const USER_SEPARATORS: [(&str, char); 4] =
 const USER_OPTIONS: [&str; 5] = ["-u", "-U", "--user", "--proxy-user", "sqlplus"];
 /// The keywords that precede a quoted password in SQL's `WITH PASSWORD` and `IDENTIFIED BY`.
 const SQL_KEYWORDS: [&str; 2] = ["password", "by"];
+/// What surrounds an item in a list of arguments. The list may itself be in an escaped string.
+const QUOTES: [char; 3] = ['\'', '"', '\\'];
 
 /// Redacts the arguments that contain a password. Other text is unchanged.
 pub(super) fn redact_command_line(line: &str) -> String {
     let parts = split_words(line);
     let runs = |program: &str| {
-        parts
-            .iter()
-            .any(|part| part.rsplit('/').next().is_some_and(|name| name.starts_with(program)))
+        let mut words = parts.iter().map(|part| &part[argument_range(part)]);
+        words.any(|word| word.rsplit('/').next().is_some_and(|name| name.starts_with(program)))
     };
     let user_separator = USER_SEPARATORS.into_iter().find(|(program, _)| runs(program));
     let attaches_password = ATTACHED_PASSWORD_PROGRAMS.into_iter().any(runs);
@@ -42,12 +44,13 @@ pub(super) fn redact_command_line(line: &str) -> String {
     let mut output = String::with_capacity(line.len());
     let mut previous = "";
     for part in &parts {
-        let word = part.trim_end();
+        let range = argument_range(part);
+        let word = &part[range.clone()];
         let follows_short_option =
             !word.is_empty() && password_option.take_if(|(_, name)| *name == previous).is_some();
         let follows_long_option = is_secret_option(previous) && !word.starts_with('-');
         let follows_sql_keyword = mentions_password
-            && word.starts_with('\'')
+            && part.starts_with('\'')
             && SQL_KEYWORDS.iter().any(|keyword| previous.eq_ignore_ascii_case(keyword));
         let secret_start = if word.is_empty() {
             None
@@ -66,7 +69,8 @@ pub(super) fn redact_command_line(line: &str) -> String {
         match secret_start {
             Some(start) => {
                 let closing_quote = if word[..start].starts_with('\'') { "'" } else { "" };
-                output.extend([&word[..start], MASK, closing_quote, &part[word.len()..]]);
+                let before = &part[..range.start + start];
+                output.extend([before, MASK, closing_quote, &part[range.end..]]);
             }
             None => output.push_str(part),
         }
@@ -77,6 +81,21 @@ pub(super) fn redact_command_line(line: &str) -> String {
     output
 }
 
+/// Returns where the argument is in `part`. An item of a list, such as Python's `['mysql', '-px']`,
+/// excludes its quotes and the list's punctuation.
+fn argument_range(part: &str) -> Range<usize> {
+    let word = part.trim_end();
+    let item = word.trim_end_matches(|c| QUOTES.contains(&c) || ",])}".contains(c));
+    let closing = &word[item.len()..];
+    if !closing.starts_with(QUOTES) || !closing.contains([',', ']']) {
+        return 0..word.len();
+    }
+
+    let mut after_brackets = item.match_indices('[').map(|(index, _)| &item[index + 1..]);
+    let quoted = after_brackets.find(|rest| rest.starts_with(QUOTES)).unwrap_or(item);
+    item.len() - quoted.trim_start_matches(QUOTES).len()..item.len()
+}
+
 /// Returns `true` for an option such as `--password`, whose value is the next word.
 fn is_secret_option(word: &str) -> bool {
     let Some(name) = word.strip_prefix("--") else { return false };
@@ -84,17 +103,19 @@ fn is_secret_option(word: &str) -> bool {
     is_name && !name.starts_with("no-") && names::is_secret(name)
 }
 
-/// Splits `line` after each space that isn't inside a quoted word.
+/// Splits `line` after each space, and each comma between list items, that isn't inside a quoted word.
 fn split_words(line: &str) -> Vec<&str> {
     let mut quote = None;
     let mut is_word_start = true;
+    let mut follows_quote = false;
     let is_separator = move |c: char| {
         if quote == Some(c) {
             quote = None;
         } else if is_word_start && (c == '\'' || c == '"') {
             quote = Some(c);
         }
-        is_word_start = quote.is_none() && c.is_whitespace();
+        is_word_start = quote.is_none() && (c.is_whitespace() || (c == ',' && follows_quote));
+        follows_quote = c == '\'' || c == '"';
         is_word_start
     };
     line.split_inclusive(is_separator).collect()

@@ -40,6 +40,12 @@ pub fn redact_log(log: &str) -> String {
     let is_delimiter = |c: char| c.is_whitespace() || "\"'`<>(),".contains(c);
     let mut output = String::with_capacity(log.len());
     for part in log.split_inclusive(is_delimiter) {
+        // Go's MySQL driver takes `user:password@tcp(host)/database`.
+        if let Some((user, _)) = part.strip_suffix("@tcp(").and_then(|text| text.split_once(':')) {
+            output.extend([user, ":", MASK, "@tcp("]);
+            continue;
+        }
+
         let word = part.trim_end_matches(is_delimiter);
         let spans = if word.contains('/') {
             request::url_spans(word, keys::is_path_key)
@@ -75,6 +81,10 @@ mod tests {
             "+ export PGPASSWORD=@\npg_dump: connection refused",
             "[10:40:01] cannot connect to postgres://backup:@\u{1}db.test/shop",
             "> Authorization: @\n@ was rejected",
+            "level=error token=@ msg=\"upload failed: disk full\"",
+            "level=error token=@ password=@ attempt=3",
+            "PGPASSWORD=@ pg_dump -h db1 app: connection refused",
+            "cannot open app:@\u{1}tcp(db:3306)/app",
             "+ curl 'https://a.test/v3/@/status?id=@&q=1'",
             r#"{"level":"error","token":"@","msg":"upload failed"}"#,
             "cat: /run/secrets/db_password: No such file or directory",
@@ -116,6 +126,11 @@ mod tests {
             ("+ mongodump -u admin -p @ --db shop", "hunter2"),
             ("+ smbclient -U bob%@ -c ls", "hunter2"),
             ("+ sqlplus scott/@\n", "hunter2"),
+            ("Command '['mysqldump', '-u', 'root', '-p@', 'app']' returned 2.", "hunter2"),
+            ("args=['restic', '--password', '@']", "two words"),
+            (r#"running ["restic","--password","@","backup"]"#, "hunter2"),
+            ("+ export DB_PASSWORD=@\n", "two words"),
+            ("sending cookie=@\n", "a=1; b=2"),
             ("sshpass -p @ ssh -p 22 host", "hunter2"),
             ("using @, which expired", "hv_k4Jq81LmZx7Pw2Rt9Vy5"),
             ("+ pg_dump --no-password shop -p 5432 && mkdir -p npm_modules_cache", ""),

@@ -149,8 +149,26 @@ fn secret_parts(body: &str, candidate: &Span) -> Vec<Span> {
         let terminators =
             ["<", "\">", "'>", "\" ", "\"}"].iter().filter_map(|terminator| value.find(terminator));
         value = &value[..terminators.min().unwrap_or(value.len())];
+        if separator == "=" {
+            value = without_following_text(value);
+        }
     }
     scalar_secrets(name, value, candidate.json)
+}
+
+/// An unquoted value can contain spaces. It ends early only before another `name=` field, or before
+/// a command that failed, as in `PGPASSWORD=abc pg_dump: connection refused`.
+fn without_following_text(value: &str) -> &str {
+    let Some((first_word, rest)) = value.split_once(' ') else { return value };
+    let starts_field = rest.split_once('=').is_some_and(|(name, text)| {
+        diagnostics::is_plain_name(name) && !text.is_empty() && !text.starts_with('=')
+    });
+    let reports_failure =
+        rest.split_once(": ").is_some_and(|(_, message)| diagnostics::mentions_failure(message));
+    // More of the credential follows a scheme, or one cookie of several.
+    let is_incomplete = first_word.ends_with([';', ','])
+        || ["basic", "bearer", "digest"].contains(&&*first_word.to_ascii_lowercase());
+    if (starts_field || reports_failure) && !is_incomplete { first_word } else { value }
 }
 
 fn whole_value(value: &str, json: bool) -> Vec<Span> {

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, MonitorSpec, Step};
 use hyperverge_protocol::placeholders::expand_template;
 use hyperverge_protocol::probes::flow::FlowStep;
-use hyperverge_protocol::redaction::fields::keys::MIN_KEY_BYTES;
+use hyperverge_protocol::redaction::fields::keys::{MIN_KEY_BYTES, is_path_key};
 use hyperverge_protocol::redaction::fields::names::may_be_secret;
 use hyperverge_protocol::redaction::fields::request;
 use hyperverge_protocol::redaction::is_non_sensitive_header;
@@ -151,11 +151,14 @@ impl SecretCollector {
         for (_, value) in url.query_pairs() {
             self.add(&value);
         }
-        let segments = url.path().split('/').filter(|part| part.len() >= MIN_KEY_BYTES);
-        segments.for_each(|segment| {
-            self.add(segment);
-            self.add(&percent_decode(segment));
-        });
+        let mut parent = "";
+        for segment in url.path().split('/') {
+            if segment.len() >= MIN_KEY_BYTES || is_path_key(parent, segment) {
+                self.add(segment);
+                self.add(&percent_decode(segment));
+            }
+            parent = segment;
+        }
     }
 
     /// Adds a flow step's URL, headers and body. Placeholders are stripped, because only the

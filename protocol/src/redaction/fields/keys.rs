@@ -8,6 +8,8 @@ use percent_encoding::percent_decode_str;
 
 /// Minimum length of a key without a sensitive name.
 pub const MIN_KEY_BYTES: usize = 16;
+/// Minimum length of a key after a path segment such as `apikey`.
+const MIN_ANNOUNCED_KEY_BYTES: usize = 8;
 /// Minimum length of a key without lower-case letters. Tracking and serial numbers are shorter.
 const MIN_UPPER_CASE_KEY_BYTES: usize = 20;
 /// Minimum length of a key that consists of digits. Numeric IDs and timestamps are shorter.
@@ -73,7 +75,16 @@ pub fn is_path_key(parent: &str, segment: &str) -> bool {
     let (stem, extension) = segment.rsplit_once('.').unwrap_or((segment, ""));
     let is_resource =
         ASSET_EXTENSIONS.contains(&extension) || (is_id(stem) && is_collection(parent));
-    !is_resource && is_key(segment)
+    !is_resource && (is_key(segment) || is_announced_key(parent, segment))
+}
+
+/// Returns `true` for a short key whose `parent` says what it is, as in `/apikey/a8Fk2Lq9`.
+fn is_announced_key(parent: &str, segment: &str) -> bool {
+    let name = parent.to_ascii_lowercase();
+    segment.len() >= MIN_ANNOUNCED_KEY_BYTES
+        && ["key", "secret", "token"].iter().any(|ending| name.ends_with(ending))
+        && names::is_secret(parent)
+        && segment.as_bytes().windows(2).filter(|pair| is_digit_join(pair)).count() >= MAX_JOINS
 }
 
 /// Returns `true` if a path segment says what the next one identifies, as `orders` does.
@@ -151,7 +162,25 @@ fn is_generated(text: &str, max_bytes_per_join: usize) -> bool {
     let joins = bytes.windows(2).filter(|pair| is_digit_join(pair)).count()
         + (1..bytes.len()).filter(|index| is_stray_capital(bytes, *index)).count()
         + consonant_joins(&names::split_words(text).join(" "));
-    joins > MAX_JOINS && joins * max_bytes_per_join >= text.len()
+    joins > MAX_JOINS && joins * max_bytes_per_join >= text.len() && !is_mostly_words(text)
+}
+
+/// Returns `true` if capitalised words make up three quarters of the letters, as in
+/// `iPhone15ProMax256GB`. That holds for one in 600 random keys of 16 bytes, and fewer longer ones.
+fn is_mostly_words(file_name: &str) -> bool {
+    let text = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem);
+    let mut word_count = 0;
+    let mut word_bytes = 0;
+    for (start, _) in text.match_indices(|c: char| c.is_ascii_uppercase()) {
+        let ending_bytes = text[start + 1..].bytes().take_while(u8::is_ascii_lowercase).count();
+        let word = text[start..=start + ending_bytes].to_ascii_lowercase();
+        if word.len() >= MIN_WORD_BYTES && word.contains(['a', 'e', 'i', 'o', 'u', 'y']) {
+            word_count += 1;
+            word_bytes += word.len();
+        }
+    }
+    let letter_count = text.bytes().filter(u8::is_ascii_alphabetic).count();
+    word_count > 1 && word_bytes * 4 >= letter_count * 3 && consonant_joins(text) == 0
 }
 
 fn is_hex(text: &str) -> bool {
@@ -220,12 +249,22 @@ mod tests {
     }
 
     #[test]
+    fn short_value_is_a_key_after_a_segment_that_says_so() {
+        assert!(is_path_key("apikey", "hunter2hunter2") && is_path_key("token", "a8Fk2Lq9"));
+        assert!(!is_path_key("orders", "a8Fk2Lq9") && !is_path_key("monkey", "a8Fk2Lq9"));
+        assert!(!is_path_key("token", "introspect") && !is_path_key("token", "validate2fa"));
+    }
+
+    #[test]
     fn readable_values_are_not_keys() {
         for value in [
             "customer-subscriptions",
             "2027-01-05-release-notes-for-v2",
             "2027-01-05T10:30:00.000Z",
             "GetCustomerOrdersByRegionV2",
+            "GetOAuth2TokenStatusV2",
+            "iPhone15ProMax256GB",
+            "Q4Report2026FinalV3.pdf",
             "grpc.health.v1.Health",
             "allgemeine-geschaeftsbedingungen",
             "node-v20.11.1-linux-x64.tar.gz",
