@@ -230,7 +230,8 @@ pub(super) fn joinable_causes(candidate: &Candidate) -> BTreeSet<Cause> {
 /// [`possible_causes`], because it only groups the alerts that remain after those have been applied.
 pub(super) fn failure_cause(candidate: &Candidate) -> Option<Cause> {
     let failure = candidate.attributes.failure.as_ref()?;
-    let is_ongoing = !candidate.resolved && candidate.verdict == Verdict::Down;
+    let is_ongoing = !candidate.resolved
+        && (candidate.verdict == Verdict::Down || candidate.attributes.is_unconfirmed);
     (is_ongoing || (candidate.detected_late && !candidate.paged)).then(|| {
         Cause::new(CauseKind::Failure, failure).for_audience(candidate.attributes.audience)
     })

@@ -241,6 +241,10 @@ pub struct GroupingAttributes {
     /// Whether a firewall answers the monitor's checks with a challenge page.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_challenged: bool,
+    /// Whether only regions without data keep the failure from its quorum. It is then announced with
+    /// low priority, but pages like any outage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unconfirmed: bool,
     /// The target's hostname, in lowercase.
     pub host: Option<String>,
     /// The IP addresses that the hostname resolved to.

@@ -49,8 +49,8 @@ pub const MAX_NOTIFICATION_DELAY: TimeDelta = TimeDelta::from_mins(11);
 /// An organisation's outages and pending notifications, with the context needed to plan them.
 #[derive(Debug, Clone, Default)]
 pub struct PagingSnapshot {
-    /// Incidents that have pending notifications, are down, were recently degraded or are the
-    /// primary incident of an open group.
+    /// Incidents that have pending notifications, are down, recently became degraded or unconfirmed,
+    /// or are the primary incident of an open group.
     pub incidents: BTreeMap<IncidentId, Incident>,
     pub pending_notifications: Vec<QueuedNotification>,
     /// The monitors that `incidents` refer to, keyed by monitor ID.
@@ -252,6 +252,7 @@ impl PagingSnapshot {
             if is_down
                 || !notifications.is_empty()
                 || is_recent_warning(incident, now)
+                || (is_unconfirmed(incident) && incident.announcement.is_some())
                 || is_ungrouped_certificate_alert(incident)
             {
                 let was_delayed = delayed_for_grouping.contains(&incident.id);
@@ -474,6 +475,14 @@ pub fn is_recent_warning(incident: &Incident, now: Timestamp) -> bool {
         && incident.started_at > now - RECENT_WARNING_WINDOW
 }
 
+/// Returns `true` for an open outage that has never reached its quorum, because regions lack data.
+fn is_unconfirmed(incident: &Incident) -> bool {
+    incident.monitor_id().is_some()
+        && incident.finding() == Finding::Unconfirmed
+        && incident.resolved_at.is_none()
+        && !incident.paged
+}
+
 /// Returns `true` if later warnings about the same certificate can join this incident's alert.
 fn is_ungrouped_certificate_alert(incident: &Incident) -> bool {
     (incident.track, incident.resolved_at, incident.group_id) == (Track::Certificate, None, None)
@@ -523,23 +532,31 @@ fn target_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAtt
             ..GroupingAttributes::default()
         };
     }
+
     let regions = suspect_regions(monitor, incident);
+    // A domain check connects to the registry, which unrelated domains share.
+    let addresses =
+        if monitor.spec.kind == Kind::Domain { BTreeSet::new() } else { monitor.addresses.clone() };
     GroupingAttributes {
         host: Some(monitor.spec.connection_host().to_lowercase()),
-        addresses: monitor.addresses.clone(),
-        networks: monitor.addresses.iter().filter_map(|address| network_prefix(address)).collect(),
+        networks: addresses.iter().filter_map(|address| network_prefix(address)).collect(),
+        addresses,
         certificate: monitor.certificate.clone().filter(|_| is_certificate_related(incident)),
         regions: regions.names,
         are_regions_unverified: regions.is_unverified,
         failure: describe_failure(incident),
         is_challenged: incident.cause.as_deref() == Some(CHALLENGE_REASON),
+        is_unconfirmed: is_unconfirmed(incident),
         ..GroupingAttributes::default()
     }
 }
 
 /// Describes an outage's error without the values that differ between monitors, such as timings.
 fn describe_failure(incident: &Incident) -> Option<String> {
-    let reason = incident.cause.as_deref().filter(|_| incident.verdict == Verdict::Down)?;
+    if incident.verdict != Verdict::Down && !is_unconfirmed(incident) {
+        return None;
+    }
+    let reason = incident.cause.as_deref()?;
     if Reason::parse(reason) != Some(Reason::Status) {
         return Some(reason_label(reason));
     }

@@ -130,7 +130,8 @@ fn step_for_pending_notifications<'a>(
             NotificationStep::Announce { .. }
                 if candidate.is_degraded()
                     || candidate.attributes.token_server.is_some()
-                    || candidate.attributes.is_challenged =>
+                    || candidate.attributes.is_challenged
+                    || candidate.attributes.is_unconfirmed =>
             {
                 NotificationStep::WarningPending
             }

@@ -6,8 +6,8 @@ use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
-/// Returns the open incidents of monitors that are down or became degraded after `degraded_after`,
-/// most recent first.
+/// Returns the open incidents of monitors that are down, or became degraded or unconfirmed after
+/// `degraded_after`, most recent first.
 pub async fn list_failing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
@@ -16,7 +16,8 @@ pub async fn list_failing(
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
             AND subject_kind = 'monitor' AND resolved_at IS NULL
-            AND (verdict = 'down' OR (verdict = 'degraded' AND track = 'verdict' AND started_at > $3))
+            AND (verdict = 'down' OR (started_at > $3 AND ((verdict = 'degraded' AND track = 'verdict')
+                OR (verdict = 'unknown' AND scope = 'local'))))
         ORDER BY id DESC LIMIT $2";
     tx.fetch_as(SQL, params![organisation_id, limit, degraded_after], incident_from_row).await
 }

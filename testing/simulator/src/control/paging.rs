@@ -9,7 +9,7 @@ use hyperverge_control_core::correlation::{
     accepts_extra_checks,
 };
 use hyperverge_control_core::ids::{self, GroupId, MonitorId};
-use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::liveness;
 use hyperverge_control_core::paging::{
     AffectedMonitors, AlertDeliveryStatus, Cause, ChannelTarget, Dependency, Input, LastOutage,
@@ -59,7 +59,9 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
     let open_ids = db.open_incidents.iter().map(|(_, id)| *id);
     let failing_ids = open_ids.filter(|id| {
         let is_recent_warning = |row: &IncidentRow| {
-            row.verdict == Verdict::Degraded && row.started_at > now - RECENT_WARNING_WINDOW
+            let finding = Finding::from_stored(row.verdict, row.scope);
+            matches!(finding, Finding::Degraded | Finding::Unconfirmed)
+                && row.started_at > now - RECENT_WARNING_WINDOW
         };
         let row = db.incidents.get(id).filter(|row| incident_monitor(row).is_some());
         row.is_some_and(|row| row.verdict == Verdict::Down || is_recent_warning(row))

@@ -129,6 +129,36 @@ fn forty_hosts_send_each_team_at_most_three_alerts() {
 }
 
 #[test]
+fn unconfirmed_outages_of_many_hosts_send_at_most_three_alerts() {
+    for (kind, count) in [("status", 6), ("status", 40), ("refuse", 40)] {
+        let text = format!(
+            r#"
+            settle = "5m"
+            regions = ["eu-west", "us-east"]
+            channels = ["default", "shop", "neighbour"]
+            monitors = [
+                {{ name = "shop", target = "https://shop-#.example/", address = "10.#.0.1", copies = {count}, hosts = {count}, notify = ["shop"] }},
+                {{ name = "neighbour", target = "https://neighbour.example/", notify = ["neighbour"] }},
+            ]
+            faults = [
+                {{ kind = "agent_crash", at = "3m", for = "8m", regions = ["us-east"] }},
+                {{ kind = "{kind}", at = "5m", for = "4m", monitors = ["*"] }},
+            ]
+            "#
+        );
+
+        let mut alerts = alerts(&read(&text, kind).unwrap());
+
+        let names = |alert: &NotificationRecord, team| {
+            alert.subjects.iter().any(|name| name.starts_with(team))
+        };
+        alerts.retain(|alert| names(alert, "shop"));
+        assert!((1..=3).contains(&alerts.len()), "{count} with {kind}: {alerts:#?}");
+        assert!(!alerts.iter().any(|alert| names(alert, "neighbour")), "{alerts:#?}");
+    }
+}
+
+#[test]
 fn failed_dependency_is_named_although_others_have_the_same_error() {
     let text = r#"
         monitors = [

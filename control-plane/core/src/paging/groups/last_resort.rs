@@ -55,19 +55,20 @@ pub(super) fn find_dependency_outages(candidates: &[Candidate]) -> BTreeSet<Inci
 impl Planner<'_> {
     /// Groups the unsent alerts that share their error with enough other alerts, and returns the
     /// indices of their incidents. Each of the `clusters` in `pool` counts as one alert for each
-    /// of its audiences.
+    /// of its audiences. The only low-priority alerts with an error are unconfirmed outages.
     pub(super) fn group_similar_alerts(
         &mut self,
         pool: &[usize],
         clusters: &[Cluster],
         due_indices: &BTreeSet<usize>,
         severity: Option<Severity>,
+        low_priority: bool,
     ) -> BTreeSet<usize> {
         let candidates = &self.input.candidates;
         let input = self.input;
         let mut grouped_indices = BTreeSet::new();
         for (cause, SimilarAlerts { sent, mut unsent }) in
-            self.alerts_by_error(pool, clusters, severity)
+            self.alerts_by_error(pool, clusters, severity, low_priority)
         {
             let mut triggers: Vec<usize> = unsent.concat();
             triggers.retain(|index| due_indices.contains(index));
@@ -95,7 +96,7 @@ impl Planner<'_> {
                 let merged = unsent.extract_if(.., |alert| alert.iter().any(is_concurrent));
                 let mut members: Vec<usize> = merged.flatten().chain(own_alert).collect();
                 members.sort_by_key(|index| start_sort_key(&candidates[*index]));
-                self.create_group(&cause, &members, false);
+                self.create_group(&cause, &members, low_priority);
                 if let Some(group) = self.plan.new_groups.last_mut() {
                     group.similar_alerts =
                         examples.iter().map(|index| candidates[*index].incident_id).collect();
@@ -111,6 +112,7 @@ impl Planner<'_> {
         pool: &[usize],
         clusters: &[Cluster],
         severity: Option<Severity>,
+        low_priority: bool,
     ) -> BTreeMap<Cause, SimilarAlerts> {
         let candidates = &self.input.candidates;
         let clustered: BTreeSet<&usize> =
@@ -143,7 +145,12 @@ impl Planner<'_> {
             return alerts;
         }
         for (index, candidate) in candidates.iter().enumerate() {
-            if candidate.paged
+            let is_sent = if low_priority {
+                candidate.attributes.is_unconfirmed && candidate.pending.is_empty()
+            } else {
+                candidate.paged
+            };
+            if is_sent
                 && candidate.severity == severity
                 && let Some(similar) =
                     failure_cause(candidate).and_then(|cause| alerts.get_mut(&cause))

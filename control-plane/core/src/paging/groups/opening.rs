@@ -119,11 +119,8 @@ impl<'a> Planner<'a> {
         low_priority: bool,
     ) {
         let clusters = find_clusters(self.input, pool, &self.dependency_outages);
-        let mut grouped_indices = if low_priority {
-            BTreeSet::new()
-        } else {
-            self.group_similar_alerts(pool, &clusters, due_indices, severity)
-        };
+        let mut grouped_indices =
+            self.group_similar_alerts(pool, &clusters, due_indices, severity, low_priority);
         for Cluster { cause, mut members } in clusters {
             let size = members.len();
             members.retain(|member| !grouped_indices.contains(member));
