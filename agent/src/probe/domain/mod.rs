@@ -59,7 +59,10 @@ impl Probe for DomainProbe {
                 registration.registrar =
                     self.ask_registrar(context, check, url, &mut deadline).await;
             }
+            // The response and the certificate are the registry's, not the domain's.
             observation.sample = Vec::new();
+            observation.certificate_expires_s = None;
+            observation.details_mut().tls = None;
             result.and_then(|registration| {
                 self.evaluate_registration(context, &registration, &mut observation)
             })

@@ -1,9 +1,10 @@
 //! Redirect handling.
 //!
 //! Redirected requests are subject to the same rules as the first request. Potential secrets are
-//! dropped once a redirect leaves the monitor's origin, even if a later redirect returns to it. A
-//! body is only resent to the same host, including on an upgrade from HTTP to HTTPS. A redirect from
-//! HTTPS to HTTP is followed only if the request then carries no body, key or earlier cookie.
+//! dropped once a redirect leaves the monitor's origin, even if a later redirect returns to it. The
+//! exception is a detour through plain HTTP on the same host, as applications behind a TLS proxy
+//! often send. A body is only resent to the same host, including on an upgrade from HTTP to HTTPS. A
+//! redirect from HTTPS to HTTP is followed only if the request then carries no body, key or earlier cookie.
 
 use super::target::Target;
 use crate::probe::failure::Failure;
@@ -26,8 +27,10 @@ pub(super) struct Hop {
     pub(super) target: Arc<Target>,
     pub(super) method: Method,
     pub(super) include_body: bool,
-    /// Whether any redirect so far has left the monitor's origin.
+    /// Whether a redirect has left the monitor's origin, so that the request carries no secrets.
     pub(super) is_cross_origin: bool,
+    /// The monitor's own target, as long as returning to its origin would restore the secrets.
+    home: Option<Arc<Target>>,
     /// Whether any redirect so far has led from HTTPS to HTTP.
     pub(super) is_downgraded: bool,
     /// The `Authorization` value to send in response to an authentication challenge.
@@ -46,6 +49,7 @@ impl Hop {
             monitor::Method::Options => Method::OPTIONS,
         };
         Self {
+            home: Some(Arc::clone(&target)),
             target,
             method,
             include_body: true,
@@ -189,9 +193,14 @@ impl Redirect<'_> {
             ));
         }
 
-        let is_cross_origin =
-            self.previous_hop.is_cross_origin || !target.is_same_origin(previous_target);
+        // Anyone on the path can forge a redirect over plain HTTP, so a detour must not lead to a write.
+        let home = self.previous_hop.home.clone().filter(|home| {
+            target.is_same_origin(home)
+                || (home.is_https_upgrade_of(&target) && self.method.is_safe())
+        });
+        let is_cross_origin = !home.as_ref().is_some_and(|home| target.is_same_origin(home));
         Ok(Hop {
+            home,
             target: Arc::new(target),
             method: self.method,
             include_body: self.include_body,

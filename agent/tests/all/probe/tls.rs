@@ -258,6 +258,60 @@ async fn downgrade_is_followed_unless_it_would_expose_a_secret() {
 }
 
 #[tokio::test]
+async fn credentials_return_after_a_detour_through_plain_http_on_the_same_host() {
+    let detour = Server::with_handler(|request| {
+        let port = request.split(['/', ' ']).nth(2).expect("a path");
+        let status = if request.contains("hunter2") { 500 } else { 301 };
+        redirect(status, &format!("https://127.0.0.1:{port}/app/"))
+    })
+    .await;
+    let ca = TestCa::new();
+    let (acceptor, detour_url) = (ca.acceptor(&["127.0.0.1"]), detour.url("/"));
+    let server = Server::spawn(move |stream| {
+        let port = stream.local_addr().expect("an address").port();
+        let (acceptor, location) = (acceptor.clone(), format!("{detour_url}{port}"));
+        async move {
+            let mut stream = accept_tls(&acceptor, stream).await;
+            let mut request = [0; 4096];
+            let length = stream.read(&mut request).await.expect("a request");
+            let request = String::from_utf8_lossy(&request[..length]);
+            let response = if !request.contains(" /app/ ") {
+                redirect(301, &location)
+            } else if request.contains("hunter2") {
+                ok_response("")
+            } else {
+                http_response("401 Unauthorized", "", "")
+            };
+            drop(stream.write_all(&response).await);
+            drop(stream.shutdown().await);
+        }
+    })
+    .await;
+
+    for (method, status) in [("GET", 200), ("DELETE", 401)] {
+        let http = json!({ "http": { "method": method, "auth": { "bearer": "hunter2" } } });
+        let spec = monitor(&format!("https://{}/app", server.address), http);
+        let observation = probe::run(&context_with_ca(&ca), &spec, &check_id()).await;
+        assert_eq!(observation.status, Some(status), "{observation:?}");
+    }
+}
+
+#[tokio::test]
+async fn domain_check_does_not_report_the_certificate_of_the_registry() {
+    let ca = TestCa::new();
+    let body = r#"{"events":[{"eventAction":"expiration","eventDate":"2998-09-14T04:00:00Z"}]}"#;
+    let registry = https_server(ca.acceptor(&["127.0.0.1"]), ok_response(body)).await;
+    let server = format!("https://{}/", registry.address);
+    let fields = json!({ "kind": "domain", "interval": "1h", "domain": { "server": server } });
+
+    let spec = monitor("shop.com", fields);
+    let observation = probe::run(&context_with_ca(&ca), &spec, &check_id()).await;
+
+    assert_outcome(&observation, Outcome::Ok, None);
+    assert_eq!(observation.certificate_expires_s, None);
+}
+
+#[tokio::test]
 async fn redirect_may_upgrade_to_tls() {
     let ca = TestCa::new();
     let tls_server = https_server(ca.acceptor(&["good.test"]), ok_response("safe")).await;

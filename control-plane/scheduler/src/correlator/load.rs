@@ -5,7 +5,7 @@ use super::{candidates, job_maintenance, offline};
 use crate::limits;
 use hyperverge_control_core::correlation::accepts_extra_checks;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
-use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::incident::{Incident, Track};
 use hyperverge_control_core::paging::{
     AlertDeliveryStatus, MonitorFacts, PagingSnapshot, ParentFacts, QueuedNotification,
     RESUME_GRACE_PERIOD, is_certificate_related, is_proxy_address,
@@ -259,9 +259,17 @@ async fn load_cert_fingerprints(
     }
 
     let details = target_observations::latest_details(tx, organisation_id, ids, since).await?;
+    let warnings = incidents.values().filter(|incident| incident.track == Track::Certificate);
+    let warned_ids: BTreeSet<MonitorId> = warnings.filter_map(Incident::monitor_id).collect();
     let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
         let tls =
             hyperverge_control_store::damage::decode::<wire::Details>("details", &bytes)?.tls?;
+        // Results have no fingerprint of an intermediate certificate, so its expiry identifies it.
+        if warned_ids.contains(&monitor_id)
+            && (1..tls.leaf_expires_s).contains(&tls.chain_expires_s)
+        {
+            return Some((monitor_id, format!("intermediate-{}", tls.chain_expires_s)));
+        }
         (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))
     };
     Ok(details.into_iter().filter_map(fingerprint).collect())

@@ -49,13 +49,18 @@ async fn observe_chain(
         complete_through: None,
     };
 
-    let tls = TlsDetails {
-        fingerprint: vec![7; 32].into(),
-        lifetime_s,
-        chain_expires_s: now.as_secs() + chain_remaining_s,
-        ..TlsDetails::default()
+    let details = |monitor_id: MonitorId| {
+        // Monitors whose intermediate expires first have different leaves.
+        let leaf = if chain_remaining_s < remaining_s { monitor_id } else { MonitorId::nil() };
+        let tls = TlsDetails {
+            fingerprint: leaf.as_uuid().as_bytes().repeat(2).into(),
+            lifetime_s,
+            leaf_expires_s: now.as_secs() + remaining_s,
+            chain_expires_s: now.as_secs() + chain_remaining_s,
+            ..TlsDetails::default()
+        };
+        Details { tls: Some(tls), ..Details::default() }.encode_to_vec()
     };
-    let details = Details { tls: Some(tls), ..Details::default() }.encode_to_vec();
     let result = |monitor_id, slot: i64| NewResult {
         monitor_id,
         revision: 1,
@@ -65,7 +70,7 @@ async fn observe_chain(
         ended: TimestampMicros::from_micros(slot),
         outcome: Outcome::Ok as i64,
         certificate_expires_s: Some(now.as_secs() + remaining_s),
-        details: Some(details.clone()),
+        details: Some(details(monitor_id)),
         ..NewResult::default()
     };
 
@@ -138,6 +143,21 @@ async fn expiring_intermediate_warns_despite_a_threshold_for_the_leaf() {
         assert!(warning.summary.contains("intermediate certificate expires"), "{warning:?}");
         let sent = observe_chain(&mut env, &shop, [60 * DAY; 2], 90 * DAY).await;
         assert_eq!(sent, ["hook resolved shop"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn monitors_that_share_an_expiring_intermediate_share_its_warning() {
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let ids = [
+            env.create_monitor("shop", "shop.example", json!({})).await,
+            env.create_monitor("blog", "blog.example", json!({})).await,
+        ];
+        env.set_failing_regions(&ids, &[]).await;
+        let sent = observe_chain(&mut env, &ids, [60 * DAY, 8 * DAY], 90 * DAY).await;
+        assert_eq!(sent.len(), 1, "{sent:?}");
     })
     .await;
 }
