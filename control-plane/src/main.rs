@@ -217,10 +217,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
         Command::SetupCode { source } => {
             print(&format!("{}\n", load_keys(&source).await?.setup_code()))
         }
-        Command::Fingerprint { source } => {
-            let certificate = server::SelfSigned::new(load_keys(&source).await?);
-            print(&format!("{}\n", certificate.fingerprint()))
-        }
+        Command::Fingerprint { source } => print_fingerprint(&source).await,
         Command::Openapi => print_openapi(),
         Command::ConvertUpload => anyhow::bail!("a conversion needs no runtime"),
         Command::Metrics => print_metrics(),
@@ -312,6 +309,21 @@ async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
     let settings = source.source()?.load(&|_, _| Ok(String::new()))?.settings;
     let listen_address = settings.server.listen.parse().context("server.listen")?;
     Ok(server::probe(listen_address, settings.server_uses_tls()).await?)
+}
+
+async fn print_fingerprint(source: &SettingsArgs) -> anyhow::Result<()> {
+    // Clients that haven't pinned the self-signed certificate see this one instead.
+    if let Ok(Some(certificate)) = server::Certificate::load(&load_settings(source)?.server)
+        && let Some(fingerprint) = certificate.fingerprint()
+    {
+        writeln!(
+            std::io::stderr(),
+            "The certificate in server.tls_cert has the fingerprint {fingerprint}"
+        )
+        .context("standard error")?;
+    }
+    let certificate = server::SelfSigned::new(load_keys(source).await?);
+    print(&format!("{}\n", certificate.fingerprint()))
 }
 
 fn print_openapi() -> anyhow::Result<()> {

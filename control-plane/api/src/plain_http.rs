@@ -80,9 +80,7 @@ pub(super) async fn inspect(
 ) -> Response {
     let Some(arrival) = client::arrival(&request) else { return next.run(request).await };
     let settings = shared.settings();
-    // A proxy may terminate TLS without saying so, but browsers send the page's origin.
-    let origin = request.headers().get(ORIGIN);
-    let is_tls = arrival.is_tls || origin.is_some_and(|url| url.as_bytes().starts_with(b"https:"));
+    let is_tls = arrival.is_tls || is_browser_on_https(request.headers(), &arrival);
     let mut https_url = None;
     if !arrival.may_carry_credentials(&policy(&settings)) {
         let unencrypted = Unencrypted::new(&arrival, &request, &settings);
@@ -99,6 +97,13 @@ pub(super) async fn inspect(
         mark_cookies_secure(response.headers_mut());
     }
     response
+}
+
+/// A proxy may terminate TLS without saying so, but browsers send the page's origin. A page that hides
+/// its origin still sends `Sec-Fetch-Site`, which browsers omit over plain HTTP, except to loopback.
+fn is_browser_on_https(headers: &HeaderMap, arrival: &Arrival) -> bool {
+    headers.get(ORIGIN).is_some_and(|url| url.as_bytes().starts_with(b"https:"))
+        || (headers.contains_key("sec-fetch-site") && !arrival.is_for_loopback())
 }
 
 /// Stops browsers from sending cookies to the plain HTTP side of the same port.
@@ -145,5 +150,32 @@ fn is_anonymous(route: &str, is_read: bool) -> bool {
         "/status/{file}" => is_read,
         "/pages.css" => true,
         _ => ["/ping/", "/status/", "/install/"].iter().any(|prefix| route.starts_with(prefix)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn browser_that_hides_its_origin_is_recognised_behind_a_tls_proxy() {
+        for (host, has_fetch_metadata, expected) in
+            [("mon.test", true, true), ("mon.test", false, false), ("localhost", true, false)]
+        {
+            let mut headers = HeaderMap::from_iter([(ORIGIN, HeaderValue::from_static("null"))]);
+            if has_fetch_metadata {
+                headers.insert("sec-fetch-site", HeaderValue::from_static("same-origin"));
+            }
+            let arrival = Arrival {
+                peer: [127, 0, 0, 1].into(),
+                peer_port: None,
+                local: ([127, 0, 0, 1], 4000).into(),
+                is_tls: false,
+                host: Url::parse(&format!("http://{host}")).ok(),
+                is_forwarded: true,
+                is_http_1_0: false,
+            };
+            assert_eq!(is_browser_on_https(&headers, &arrival), expected, "{host}");
+        }
     }
 }

@@ -255,7 +255,8 @@ fn describe_restore(
     if outcome.predates_rotation {
         let advice = "This backup was made before a key rotation, so agents will reject the control \
              plane. Restore a later backup, or re-enrol every agent: \
-             run `hyperverge-agent enroll TOKEN` with a new token for its region.";
+             run `hyperverge-agent enroll TOKEN` with a new token for its region. The backup's \
+             keys are in use again, so rotate any key that had leaked.";
         lines.push(advice.into());
     }
     let RevocationReport { lost_agents, has_agents, .. } = &outcome.revocations;

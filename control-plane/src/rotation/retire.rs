@@ -5,7 +5,9 @@ use super::{describe_key_files, keys_in_state, short_fingerprint, wait_for_proce
 use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
 use crate::backup::files::write_keys;
 use anyhow::{Context, bail, ensure};
-use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, KnownKey, OnMissingKey};
+use hyperverge_control_base::keys::{
+    self, KeyFile, KeyKind, KeyState, KnownKey, OnMissingKey, Seed,
+};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, Tx};
@@ -71,6 +73,7 @@ pub(super) async fn retire(
         );
     }
 
+    let old_passphrases = describe_old_passphrases(settings, kind, seed)?;
     dependants.expire_tokens(&mut tx).await?;
     let mut lines = match kind {
         KeyKind::Wrapping => reencrypt_secrets(&mut tx, settings, &known_keys).await?,
@@ -96,6 +99,25 @@ pub(super) async fn retire(
         ));
     }
     lines.extend(advice(kind).map(str::to_owned));
+    lines.extend(old_passphrases);
+    Ok(lines)
+}
+
+/// Lists the generated backup passphrases that can't be derived once only `current` remains.
+fn describe_old_passphrases(
+    settings: &Settings,
+    kind: KeyKind,
+    current: Seed,
+) -> anyhow::Result<Vec<String>> {
+    if kind != KeyKind::Wrapping || !settings.backup.passphrase.is_empty() {
+        return Ok(Vec::new());
+    }
+    let keys = keys::load(settings, false, OnMissingKey::Fail)?;
+    let mut lines = Vec::new();
+    for seed in keys::read_seeds(settings, kind)?.into_iter().filter(|seed| *seed != current) {
+        let passphrase = keys.with_keys(kind, seed, &[]).backup_passphrase();
+        lines.push(format!("The old passphrase, which can't be shown again, is {passphrase}"));
+    }
     Ok(lines)
 }
 

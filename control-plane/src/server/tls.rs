@@ -7,6 +7,7 @@ use crate::limits::MAX_CERTIFICATE_FILE_BYTES;
 use hyperverge_control_base::settings::ServerSettings;
 use hyperverge_control_core::hosting::Validity;
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_trust::Fingerprint;
 use rustls::server::ResolvesServerCert;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls_pki_types::pem::Error::NoItemsFound;
@@ -72,6 +73,10 @@ impl Certificate {
 
     pub fn expires_at(&self) -> Option<Timestamp> {
         self.expires_at
+    }
+
+    pub fn fingerprint(&self) -> Option<Fingerprint> {
+        self.key.cert.first().map(Fingerprint::from_certificate)
     }
 
     /// Returns a resolver that always selects this certificate.

@@ -58,6 +58,13 @@ class DefaultBackups(FleetCase):
         self.control_plane.start_and_wait()
         self.assertIn("backup_passphrase", self.unready_items())
 
+    def test_retiring_the_wrapping_key_prints_the_passphrase_of_earlier_backups(self) -> None:
+        self.start_control_plane()
+        passphrase = self.control_plane.run("backup-passphrase").strip()
+        self.control_plane.run("keys", "rotate", "wrapping")
+        wait_for("the new key", lambda: "You can retire" in self.control_plane.run("keys", "list"))
+        self.assertIn(passphrase, self.control_plane.run("keys", "retire", "wrapping"))
+
     def test_lost_database_is_restored_with_the_keys_on_its_host(self) -> None:
         self.start_control_plane()
         wait_for("a backup", self.list_backups)

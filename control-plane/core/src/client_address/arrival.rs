@@ -70,7 +70,8 @@ impl Arrival {
         networks.iter().any(|network| network.contains(self.peer))
     }
 
-    fn is_for_loopback(&self) -> bool {
+    /// Returns `true` if the `Host` header is `localhost` or a loopback address.
+    pub fn is_for_loopback(&self) -> bool {
         self.host.as_ref().is_some_and(is_loopback_url)
     }
 

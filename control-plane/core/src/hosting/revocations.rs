@@ -19,7 +19,7 @@ pub struct Credentials {
     /// Keyed by agent ID.
     pub agents: BTreeMap<String, AgentAccess>,
     pub ping_keys: BTreeMap<MonitorId, HashedSecret>,
-    /// The public keys of webhooks, which change together with their signing secrets.
+    /// Every channel. Webhooks have public keys, which change together with their signing secrets.
     pub signing_keys: BTreeMap<ChannelId, HashedSecret>,
     pub page_passwords: BTreeMap<StatusPageId, HashedSecret>,
     pub page_audiences: BTreeMap<StatusPageId, PageAudience>,
@@ -225,6 +225,18 @@ impl Previous {
         for name in missing(&restored.page_passwords, &known.page_passwords) {
             lines.push(format!("password of status page {name}"));
         }
+        for (id, page) in &restored.page_passwords {
+            let is_published =
+                restored.page_audiences.get(id).is_some_and(|page| page.is_published);
+            if self.is_later && is_published && !known.page_passwords.contains_key(id) {
+                lines.push(format!("deleted status page {}, which is published again", page.name));
+            }
+        }
+        for (id, channel) in &restored.signing_keys {
+            if self.is_later && !known.signing_keys.contains_key(id) {
+                lines.push(format!("deleted channel {}, which gets alerts again", channel.name));
+            }
+        }
         lines
     }
 }
@@ -317,6 +329,27 @@ mod tests {
         let previous = Previous { credentials, is_later: false };
         assert_eq!(previous.revocations(&restored), [Revocation::RemoveUser(UserId::from_u128(3))]);
         assert_eq!(previous.unverified(&restored).len(), 3);
+    }
+
+    #[test]
+    fn channel_and_page_that_the_restore_brings_back_are_listed() {
+        let channel = HashedSecret { name: "leaked".into(), hash: None };
+        let audience = PageAudience { is_published: true, networks: Vec::new() };
+        let restored = Credentials {
+            signing_keys: [(ChannelId::nil(), channel.clone())].into(),
+            page_passwords: [(StatusPageId::nil(), channel)].into(),
+            page_audiences: [(StatusPageId::nil(), audience)].into(),
+            ..Credentials::default()
+        };
+        let mut previous = Previous { credentials: restored.clone(), is_later: true };
+        assert!(previous.unverified(&restored).is_empty());
+
+        previous.credentials = Credentials::default();
+        let expected = [
+            "deleted status page leaked, which is published again",
+            "deleted channel leaked, which gets alerts again",
+        ];
+        assert_eq!(previous.unverified(&restored), expected);
     }
 
     #[test]
