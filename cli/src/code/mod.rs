@@ -4,6 +4,7 @@ mod defaults;
 mod diff;
 mod export;
 pub(crate) mod kind;
+mod other_jobs;
 pub(crate) mod parse;
 mod plan;
 pub(crate) mod read;

@@ -1,7 +1,7 @@
 //! Sends resources to `POST /apply` and prints the result.
 
 use super::read::{self, Resource};
-use super::{PlanArgs, diff, rules, source};
+use super::{PlanArgs, diff, other_jobs, rules, source};
 use crate::client::{Client, ClientError, Page, Paginator};
 use crate::session::{Output, client, decode_response, validation_error};
 use crate::{print, teams};
@@ -58,10 +58,17 @@ impl Plan {
             }
         }
 
+        let removed_paths = source::removed_paths(paths, stored_paths.clone());
+        let others = other_jobs::load(paths, &stored_paths, !removed_paths.is_empty());
+        // A search of the whole repository also finds files for other installations.
+        if removed_paths.is_empty() && !files.take_over {
+            other_jobs::reject_conflicts(&resources, &others)?;
+        }
+
         let options = ApplyRequest {
             source,
-            defined_elsewhere: source::defined_elsewhere(paths, &stored_paths),
-            removed_paths: source::removed_paths(paths, stored_paths),
+            defined_elsewhere: other_jobs::list_names(&others),
+            removed_paths,
             resources: Vec::new(),
             prune: files.prune,
             dry_run: true,

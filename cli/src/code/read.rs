@@ -160,11 +160,7 @@ pub(crate) struct Definition {
 /// Finds the resources of one kind under `dir`. Unreadable files are skipped, and are reported by
 /// `apply`.
 pub(crate) fn find_definitions(dir: &Path, kind: Kind) -> impl Iterator<Item = Definition> {
-    let mut files = Vec::new();
-    if !dir.is_dir() || collect_files(dir, &mut files, MAX_FILES).is_err() {
-        files.clear();
-    }
-
+    let files = if dir.is_dir() { list_files(dir) } else { Vec::new() };
     files.into_iter().flat_map(move |path| {
         let resources = read_file(&path).unwrap_or_default().into_iter();
         resources
@@ -174,6 +170,13 @@ pub(crate) fn find_definitions(dir: &Path, kind: Kind) -> impl Iterator<Item = D
                 Some(Definition { name, path: path.clone(), fields })
             })
     })
+}
+
+/// Returns the resource files at `path`, up to the first directory that can't be read.
+pub(super) fn list_files(path: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    collect_files(path, &mut files, MAX_FILES).ok();
+    files
 }
 
 fn collect_files(path: &Path, files: &mut Vec<PathBuf>, max_files: usize) -> Result<()> {

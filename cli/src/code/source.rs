@@ -1,9 +1,8 @@
 //! Finds the Git repository that contains the resource files. The repository's name is the default
 //! source name.
 
+use super::PlanArgs;
 use super::remote::Remote;
-use super::{PlanArgs, read};
-use hyperverge_api_types::DefinedResource;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -78,33 +77,8 @@ fn relative_path(path: &Path) -> Option<PathBuf> {
 }
 
 /// Returns the directory that stored paths are relative to.
-fn base_dir(inputs: &[PathBuf]) -> PathBuf {
+pub(super) fn base_dir(inputs: &[PathBuf]) -> PathBuf {
     inputs.iter().find_map(|path| repository_root(path)).unwrap_or_else(|| ".".into())
-}
-
-/// Returns the resources in those of a source's `stored_paths` that aren't among the `inputs`, such
-/// as a file that was moved to another job's directory. That job reports any errors in its files.
-pub(super) fn defined_elsewhere(
-    inputs: &[PathBuf],
-    stored_paths: &[String],
-) -> Vec<DefinedResource> {
-    let (root, own_paths) = (base_dir(inputs), relative_paths(inputs));
-    let mut resources = Vec::new();
-    for path in stored_paths {
-        let is_own = own_paths.iter().any(|own| own == "." || Path::new(path).starts_with(own));
-        if is_own || path == UNNAMED_PATH {
-            continue;
-        }
-        for (resource, _) in read::load_allowing_unset(&[root.join(path)]).unwrap_or_default() {
-            let text = |field: &str| resource.fields[field].as_str().unwrap_or_default().to_owned();
-            resources.push(DefinedResource {
-                kind: text("kind"),
-                name: text("name"),
-                path: path.clone(),
-            });
-        }
-    }
-    resources
 }
 
 /// Returns those of a source's `stored_paths` that have been moved or deleted in the repository of

@@ -6,11 +6,12 @@ use super::export::fetch_resources;
 use super::kind::{Kind, rename_field};
 use super::plan::{ApplyOutcome, Plan};
 use super::read::{self, Resource};
+use super::validate::refers_to_field;
 use crate::client::Client;
 use crate::print;
 use anyhow::{Result, bail};
-use hyperverge_api_types::ApplyAction;
-use hyperverge_import::variables::UnsetVariable;
+use hyperverge_api_types::{AppliedChange, ApplyAction};
+use hyperverge_import::variables::{UNSET_PLACEHOLDER, UnsetVariable};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +46,7 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
 
     let mut resources = Vec::new();
     let mut placeholder_fields = BTreeMap::new();
+    let mut unset_by_index = Vec::new();
     for (mut resource, unset_variables) in loaded_resources {
         let find_existing = |name: &str| {
             let kind = Kind::from_resource(&resource.fields)?;
@@ -60,10 +62,11 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
             substitute_stored_values(&mut resource.fields, &unset_variables, existing);
         }
         resources.push(resource);
+        unset_by_index.push(unset_variables);
     }
 
     let mut plan = Plan::new(files, resources).await?;
-    let outcome = plan.dry_run(client).await?;
+    let mut outcome = plan.dry_run(client).await?;
 
     // Retry rejected resources with placeholders. A stored secret can't be reused for a different
     // host, but the real pipeline will supply the variable.
@@ -71,15 +74,31 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
         outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused));
     let resources_to_retry: Vec<_> =
         rejected_items.filter_map(|item| placeholder_fields.remove_entry(&item.index?)).collect();
-    if resources_to_retry.is_empty() {
-        return Ok((plan, outcome));
+    if !resources_to_retry.is_empty() {
+        for (index, fields) in resources_to_retry {
+            plan.resources[index].fields = fields;
+        }
+        outcome = plan.dry_run(client).await?;
     }
 
-    for (index, fields) in resources_to_retry {
-        plan.resources[index].fields = fields;
+    for item in &mut outcome.result.items {
+        let Some(unset_variables) = item.index.and_then(|index| unset_by_index.get(index)) else {
+            continue;
+        };
+        unset_variables.iter().for_each(|unset| name_variable(item, unset));
     }
-    let outcome = plan.dry_run(client).await?;
     Ok((plan, outcome))
+}
+
+/// Replaces what `item` says about a placeholder with the name of its variable.
+fn name_variable(item: &mut AppliedChange, UnsetVariable { variable, field, .. }: &UnsetVariable) {
+    for error in item.errors.iter_mut().filter(|error| refers_to_field(error, field)) {
+        error.rule = format!("uses the unset variable {variable}; set it, or give it a default");
+    }
+    if let Some(Value::String(text)) = item.changes.get_mut(field).and_then(|pair| pair.get_mut(1))
+    {
+        *text = text.replacen(UNSET_PLACEHOLDER, &format!("${{{variable}}}"), 1);
+    }
 }
 
 /// Returns `true` if the field decides which stored resource a file refers to.

@@ -124,7 +124,7 @@ fn resource_errors(
 
 /// Returns `true` if the error refers to `field`, including when a single value stands for a
 /// one-item list.
-fn refers_to_field(problem: &FieldProblem, field: &str) -> bool {
+pub(super) fn refers_to_field(problem: &FieldProblem, field: &str) -> bool {
     let is_quorum_error = problem.field == "policy.quorum" && field.starts_with(&problem.field);
     is_quorum_error || problem.field == field || problem.field.strip_suffix("[0]") == Some(field)
 }

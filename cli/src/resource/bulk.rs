@@ -10,6 +10,7 @@ use crate::syntax::UsageError;
 use anyhow::{Result, bail, ensure};
 use clap::{Arg, ArgAction};
 use hyperverge_protocol::problem::FieldProblem;
+use reqwest::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -286,8 +287,27 @@ pub(super) async fn delete<R: Resource>(client: &Client, selection: &Selection) 
         return Ok(());
     }
     confirm_bulk(&format!("delete {total}"), selection.yes)?;
-    for item in &items {
-        R::delete(client, &item.id(), &item.name()).await?;
+
+    // A resource that another selected one depends on can be deleted once that one is gone.
+    loop {
+        let count = items.len();
+        let mut conflict = None;
+        for item in std::mem::take(&mut items) {
+            match R::delete(client, &item.id(), &item.name()).await {
+                Err(error) if is_conflict(&error) => {
+                    conflict = Some(error);
+                    items.push(item);
+                }
+                result => result?,
+            }
+        }
+        let Some(error) = conflict else { return Ok(()) };
+        if items.len() == count {
+            return Err(error);
+        }
     }
-    Ok(())
+}
+
+fn is_conflict(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(ClientError::Problem { status: StatusCode::CONFLICT, .. }))
 }

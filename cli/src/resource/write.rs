@@ -243,9 +243,16 @@ async fn edit_interactively(client: &Client, path: &str, current: &Value) -> Res
 
     let text =
         hyperverge_platform::text::read_file(&file).context("could not read the edited file")?;
-    let edited: Value = serde_saphyr::from_str(&hyperverge_import::normalise_spaces(&text))
+    let mut edited: Value = serde_saphyr::from_str(&hyperverge_import::normalise_spaces(&text))
         .map_err(|error| hyperverge_import::format_yaml_error(&error))
         .map_err(|message| anyhow!("the edited file is not valid YAML: {message}"))?;
+
+    // A `PUT` keeps some lists that it omits, but the user deleted these on purpose.
+    for (field, value) in current.as_object().into_iter().flatten() {
+        if value.is_array() && edited.is_object() && edited[field].is_null() {
+            edited[field] = if field == "regions" { json!(["*"]) } else { json!([]) };
+        }
+    }
     Ok(client.put(path, &edited).await?)
 }
 

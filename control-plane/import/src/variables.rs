@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 
 /// Placeholder for an unset variable, chosen to be valid as a hostname, a label and a token.
-const UNSET_PLACEHOLDER: &str = "unset.invalid";
+pub const UNSET_PLACEHOLDER: &str = "unset.invalid";
 
 /// A function that looks up a variable by name.
 pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;

@@ -62,6 +62,17 @@ class EverydayCli(ShellCase):
         )
         self.assertEqual(self.api.items("monitors")[0]["source"], "shop")
 
+    def test_selected_dependency_is_deleted_after_its_dependants(self):
+        self.start_with_cli()
+        self.create_monitor("database", labels={"team": "shop"})
+        self.create_monitor("shop", labels={"team": "shop"}, depends_on=["database"])
+        self.create_monitor("web", depends_on=["shop"])
+        error = self.shell("! hyperverge monitors delete -l team=shop --yes").stderr
+        self.assertIn("other monitors depend on this monitor", error)
+
+        self.shell("hyperverge monitors delete --all --yes")
+        self.assertEqual(self.api.items("monitors"), [])
+
     def test_labels_select_monitors_and_terminals_get_summaries(self):
         self.start_with_cli(regions=("eu",))
         monitor = self.create_monitor("shop", labels={"team": "shop"})

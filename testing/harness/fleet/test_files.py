@@ -207,6 +207,40 @@ class Files(FleetCase):
         self.apply("a")
         self.assertEqual(self.monitor_names(), ["a1", "a2", "b1"])
 
+    def test_prune_spares_a_renamed_monitor_beside_a_broken_file(self) -> None:
+        self.start_control_plane()
+        for path in ("a/a1.json", "a/a2.json", "b/b1.json"):
+            self.write_monitor(path)
+        self.apply("a")
+        self.apply("b")
+        moved = json.loads((self.repository / "a/a2.json").read_text())
+        (self.repository / "a/a2.json").unlink()
+        self.write("b/b2.json", moved | {"name": "b2", "renamed_from": "a2"})
+        (self.repository / "b/b1.json").write_text("{")
+        self.apply("a")
+        self.assertEqual(self.monitor_names(), ["a1", "a2", "b1"])
+
+    def test_prune_spares_the_other_half_of_a_split_directory(self) -> None:
+        self.start_control_plane()
+        for path in ("all/a1.json", "all/b1.json", "all/gone.json"):
+            self.write_monitor(path)
+        self.apply("all")
+        (self.repository / "all").rename(self.repository / "a")
+        (self.repository / "a/b1.json").unlink()
+        (self.repository / "a/gone.json").unlink()
+        self.write_monitor("b/b1.json")
+        self.assertEqual(self.apply("a")["unread_paths"], ["b"])
+        self.assertEqual(self.monitor_names(), ["a1", "b1"])
+
+    def test_two_directories_cannot_define_one_name_differently(self) -> None:
+        self.start_control_plane()
+        self.write_monitor("a/shop.json")
+        self.apply("a")
+        monitor = {"kind": "Monitor", "name": "shop", "target": f"http://{UNUSED_ADDRESS}/other"}
+        self.write("b/shop.json", monitor)
+        stderr = self.run_cli("apply", "-f", "b", "--yes", "--prune", codes=[5]).stderr
+        self.assertIn("a/shop.json:1 defines the same name differently", stderr)
+
     def test_prune_spares_other_directories_without_git(self) -> None:
         self.start_control_plane()
         for path in ("a/a1.json", "a/a2.json", "b/b1.json", "../generated.json"):
@@ -224,6 +258,17 @@ class Files(FleetCase):
         path = self.write("a.json", monitor)
         stderr = self.run_cli("diff", "-f", path, "--allow-unset", codes=[1]).stderr
         self.assertIn("name uses the unset variable ENV", stderr)
+
+    def test_diff_names_the_variables_of_a_new_monitor(self) -> None:
+        self.start_control_plane()
+        monitor = {"kind": "Monitor", "name": "www", "target": f"http://{UNUSED_ADDRESS}/"}
+        path = self.write("a.json", monitor | {"labels": {"stage": "${STAGE}"}})
+        stdout = self.run_cli("diff", "-f", path, "--allow-unset", codes=[7]).stdout
+        self.assertNotIn("unset.invalid", stdout)
+
+        self.write("a.json", monitor | {"interval": "${EVERY}"})
+        stderr = self.run_cli("diff", "-f", path, "--allow-unset", codes=[5]).stderr
+        self.assertRegex(stderr, "interval.* uses the unset variable EVERY")
 
     def test_adoption_and_takeover_need_their_flags(self):
         self.start_control_plane()

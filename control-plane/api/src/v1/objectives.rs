@@ -41,7 +41,10 @@ pub(super) fn router() -> OpenApiRouter<Api> {
             "Creates an SLO, which applies retroactively to stored history.",
         )
         .get("get_objective", "Returns an SLO and its error budget.")
-        .put("replace_objective", "Replaces an SLO. Omitted fields are reset to their defaults.")
+        .put(
+            "replace_objective",
+            "Replaces an SLO. Omitted fields other than `notify` are reset to their defaults.",
+        )
         .patch("change_objective", "Updates an SLO.")
         .delete(
             "delete_objective",
@@ -93,6 +96,10 @@ impl Resource for Objective {
 impl Writable for Objective {
     type Request = ObjectiveSpec;
     type Prepared = ();
+
+    fn kept_by_put(&self, _: &serde_json::Value) -> &'static [&'static str] {
+        &["notify"]
+    }
 
     async fn store(
         ctx: &mut Context<'_>,

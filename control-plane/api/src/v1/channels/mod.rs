@@ -62,8 +62,9 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .get("get_channel", "Returns a channel.")
         .put(
             "replace_channel",
-            "Replaces a channel. Omitted fields other than `fallback` are reset to their defaults. Pass \
-             `__redacted__` to keep an existing secret, provided that the host is unchanged.",
+            "Replaces a channel. Omitted fields other than `default`, `enabled`, `fallback` and `team` \
+             are reset to their defaults. Pass `__redacted__` to keep an existing secret, provided \
+             that the host is unchanged.",
         )
         .patch(
             "change_channel",

@@ -38,7 +38,7 @@ impl Writable for types::Channel {
 
     fn kept_by_put(&self, _: &Value) -> &'static [&'static str] {
         // A default channel still stops being one if the request assigns it to a team.
-        if self.default { &[] } else { &["default"] }
+        if self.default { &["enabled"] } else { &["enabled", "default"] }
     }
 
     async fn store(

@@ -83,9 +83,9 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .get("get_monitor", "Returns a monitor.")
         .put(
             "replace_monitor",
-            "Replaces a monitor. Omitted fields are reset to their defaults. Pass \
-             `__redacted__` to keep an existing secret, provided that its destination is \
-             unchanged.",
+            "Replaces a monitor. Omitted fields other than `notify` and `regions` are reset to their \
+             defaults. Pass `__redacted__` to keep an existing secret, provided that its destination \
+             is unchanged.",
         )
         .patch(
             "change_monitor",
@@ -198,6 +198,11 @@ impl Writable for types::Monitor {
 
     fn adjust_patch(target: &mut Value, patch: &mut Map<String, Value>) {
         patch::adjust(target, patch);
+    }
+
+    fn kept_by_put(&self, body: &Value) -> &'static [&'static str] {
+        // By default, every public region would get the monitor's credentials.
+        if body["kind"] == "heartbeat" { &["notify"] } else { &["notify", "regions"] }
     }
 
     async fn store(

@@ -55,6 +55,21 @@ async fn only_null_removes_page_password() {
 }
 
 #[tokio::test]
+async fn put_without_regions_does_not_send_a_monitor_to_every_region() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        client.create("/regions", &json!({ "name": "office", "private": true })).await;
+        let mut monitor =
+            json!({ "name": "wiki", "target": "https://wiki.test/", "regions": ["office"] });
+        let path = client.create("/monitors", &monitor).await;
+
+        monitor.as_object_mut().unwrap().remove("regions");
+        assert_eq!(client.put(&path, &monitor).expect(200).await.json()["regions"][0], "office");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn put_without_start_does_not_start_an_upcoming_window() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;

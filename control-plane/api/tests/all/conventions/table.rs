@@ -174,6 +174,7 @@ fn monitors() -> Resource {
     let edits = Edits {
         optional: json!({ "interval": "5m", "enabled": false, "notify": ["primary"],
             "labels": { "team": "shop", "tier": "1" } }),
+        kept_by_put: &["notify"],
         nested: json!({ "labels": { "tier": "2" } }),
         ..Edits::new(json!({ "title": "Changed" }))
     };
@@ -184,7 +185,7 @@ fn channels() -> Resource {
     let edits = Edits {
         optional: json!({ "enabled": false, "default": false, "remind_every": "2h", "time_zone": "Europe/Berlin",
             "templates": { "title": "Alert", "text": "Details" } }),
-        kept_by_put: &["default"],
+        kept_by_put: &["default", "enabled"],
         nested: json!({ "templates": { "title": "Changed" } }),
         immutable: json!({ "kind": "webhook" }),
         ..Edits::new(json!({ "time_zone": "Asia/Tokyo" }))
@@ -230,6 +231,7 @@ fn objectives() -> Resource {
         optional: json!({ "title": "Shop", "count_maintenance": true, "notify": ["primary"],
             "labels": { "team": "shop", "tier": "1" } }),
         nested: json!({ "labels": { "tier": "2" } }),
+        kept_by_put: &["notify"],
         ..Edits::new(json!({ "target": 99.5 }))
     };
     let body = |name: &str| json!({ "name": name, "monitors": ["shop"], "target": 99.9 });
