@@ -93,6 +93,9 @@ pub const MAX_NAME_SERVERS: usize = 3;
 /// How long a name server may be silent before the next is asked. The C library waits five seconds,
 /// which would use up half of a check's default timeout.
 pub const NAME_SERVER_PATIENCE: Duration = Duration::from_secs(1);
+/// How long a lookup that has IPv4 addresses waits for the IPv6 ones. Some firewalls drop those
+/// queries, and other clients then carry on with IPv4.
+pub const IPV6_LOOKUP_PATIENCE: Duration = Duration::from_secs(2);
 /// How long a silent name server is awaited if a later one says that the name doesn't exist.
 pub const NAME_SERVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum size of a certificate revocation list. The largest public ones have over 20 MB.

@@ -9,11 +9,12 @@ use super::failure::Failure;
 use super::hosts_file::HostsFile;
 use super::in_order::{self, Worth};
 use super::lanes::ResolverPool;
+use super::limits::IPV6_LOOKUP_PATIENCE;
 use super::lookup::{self, Resolver, TimingProvider};
 use super::own_servers::{self, HOSTS_FILE, NameServerHealth, RESOLV_CONF, WatchedFile};
 use super::resolv_conf::ResolvConf;
 use crate::clock;
-use futures_util::future::{BoxFuture, join};
+use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use hickory_resolver::config::{LookupIpStrategy, ResolveHosts, ResolverConfig, ResolverOpts};
 use hickory_resolver::lookup_ip::LookupIp;
@@ -24,6 +25,7 @@ use hyperverge_protocol::monitor::Family;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use std::net::IpAddr;
 use std::path::Path;
+use std::pin::pin;
 
 /// Resolves host names. Tests implement this trait to return results that a real name server
 /// wouldn't.
@@ -228,9 +230,16 @@ impl FamilyResolvers {
     async fn look_up(&self, name: Name, family: Family) -> Vec<Result<LookupIp, NetError>> {
         match family {
             Family::Any if name.is_fqdn() => {
-                let ipv6 = self.ipv6.lookup_ip(name.clone());
-                let (ipv6, ipv4) = join(ipv6, self.ipv4.lookup_ip(name)).await;
-                vec![ipv6, ipv4]
+                let ipv6 = pin!(self.ipv6.lookup_ip(name.clone()));
+                let ipv4 = pin!(self.ipv4.lookup_ip(name));
+                match select(ipv6, ipv4).await {
+                    Either::Left((ipv6, ipv4)) => vec![ipv6, ipv4.await],
+                    Either::Right((ipv4 @ Err(_), ipv6)) => vec![ipv6.await, ipv4],
+                    Either::Right((ipv4, ipv6)) => {
+                        let ipv6 = tokio::time::timeout(IPV6_LOOKUP_PATIENCE, ipv6).await;
+                        vec![ipv6.unwrap_or(Err(NetError::Timeout)), ipv4]
+                    }
+                }
             }
             Family::Any => vec![self.dual_stack.lookup_ip(name).await],
             Family::Ipv4 => vec![self.ipv4.lookup_ip(name).await],

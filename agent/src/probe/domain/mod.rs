@@ -187,6 +187,10 @@ impl DomainProbe {
                 "the registry extended domain {name} on its own, and the registrar has not \
                  confirmed a renewal"
             );
+            // The expiry was an outage, and a mere warning would announce its recovery.
+            if options.expect_days > 0 {
+                return Err(Failure::unsupported(Reason::Response, message));
+            }
             return Err(Failure::degraded(Reason::Of(&domain::EXPIRING), message));
         }
         match expires_within(options.warn_days) {

@@ -89,7 +89,7 @@ async fn automatic_extension_only_counts_if_the_registrar_confirms_it() {
     for (registrar_response, outcome, reason) in [
         (RDAP_RESPONSE.replace("2028", "2998"), Outcome::Ok, None),
         (RDAP_RESPONSE.replace("2028", "2020"), Outcome::Fail, expiring),
-        ("not JSON".to_owned(), Outcome::Degraded, expiring),
+        ("not JSON".to_owned(), Outcome::Unsupported, Some(Reason::Response)),
     ] {
         let registrar =
             Server::with_response(http_response("200 OK", "", &registrar_response)).await;

@@ -136,6 +136,18 @@ async fn check_connects_to_resolved_address() {
 }
 
 #[tokio::test]
+async fn check_uses_ipv4_if_queries_for_ipv6_are_dropped() {
+    let server = Server::with_response(ok_response("")).await;
+    let name_server =
+        serve_zone(|name, kind| test_zone(name, kind).filter(|_| kind != RecordType::AAAA)).await;
+    let context = context_with_server(name_server, ConnectionConfig::udp());
+
+    let spec = monitor(&format!("http://good.test:{}/", server.address.port()), json!({}));
+
+    assert_outcome(&probe::run(&context, &spec, &check_id()).await, Outcome::Ok, None);
+}
+
+#[tokio::test]
 async fn dns_failures_report_specific_reasons() {
     let context = context_with_server(start_name_server().await, ConnectionConfig::udp());
     for (name, reason) in [
