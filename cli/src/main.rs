@@ -14,6 +14,8 @@ fn main() -> std::io::Result<ExitCode> {
     let runtime = tokio::runtime::Runtime::new()?;
     let code = runtime.block_on(run());
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    #[cfg(unix)]
+    hyperverge_platform::ownership::hand_back();
     Ok(code)
 }
 

@@ -577,7 +577,7 @@ fn tls_hint(error: &reqwest::Error) -> String {
         }
         Some(TlsProblem::Untrusted | TlsProblem::MarkedAsCa) => {
             " (its certificate is not trusted; pass it or its CA with --ca-file, or its fingerprint with \
-             --fingerprint)".to_owned()
+             --fingerprint. If it has changed, run `hyperverge login` again)".to_owned()
         }
         Some(problem) => format!(" ({problem})"),
         None => String::new(),

@@ -53,6 +53,13 @@ impl TokenFile {
     pub fn for_current_user() -> io::Result<Self> {
         let in_dir = |dir: PathBuf| Self::new(dir.join("hyperverge").join("session.json"));
         let file = config_dir(std::env::consts::OS, std::env::var_os).map(in_dir);
+        #[cfg(unix)]
+        if let Ok(file) = &file
+            && let Some(dir) = file.path.ancestors().skip(1).take(2).find(|dir| dir.exists())
+        {
+            // With `sudo -E`, this directory belongs to another user.
+            hyperverge_platform::ownership::watch(dir);
+        }
         // An explicit directory keeps sessions apart, so it must not fall back to a common one.
         let is_explicit = std::env::var_os("XDG_CONFIG_HOME").is_some_and(|dir| !dir.is_empty());
         if is_explicit || file.as_ref().is_ok_and(Self::is_usable) {

@@ -4,8 +4,6 @@
 use super::kind::Kind;
 use super::read::{self, Resource};
 use super::{parse, source};
-use crate::malformed::MalformedFileError;
-use anyhow::{Result, bail};
 use hyperverge_api_types::DefinedResource;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -66,9 +64,11 @@ pub(super) fn list_names(others: &[OtherResource]) -> Vec<DefinedResource> {
     names
 }
 
-/// Fails if another job defines one of `resources` differently, because each job would undo the
-/// other's changes.
-pub(super) fn reject_conflicts(resources: &[Resource], others: &[OtherResource]) -> Result<()> {
+/// Returns the location of each other definition of `resources`, keyed by their indices.
+pub(super) fn find_duplicates<'a>(
+    resources: &[Resource],
+    others: &'a [OtherResource],
+) -> BTreeMap<usize, &'a str> {
     let mut by_name = BTreeMap::new();
     for other in others {
         // Maintenance windows can share a name.
@@ -78,16 +78,13 @@ pub(super) fn reject_conflicts(resources: &[Resource], others: &[OtherResource])
         }
     }
 
-    for Resource { location, fields } in resources {
+    let mut duplicates = BTreeMap::new();
+    for (index, Resource { fields, .. }) in resources.iter().enumerate() {
         if let Some(other) = by_name.get(&(fields["kind"].as_str(), fields["name"].as_str()))
             && other.fields != *fields
         {
-            let message = format!(
-                "{} defines the same name differently; rename or remove one of them",
-                other.location
-            );
-            bail!(MalformedFileError::new(location, message));
+            duplicates.insert(index, other.location.as_str());
         }
     }
-    Ok(())
+    duplicates
 }

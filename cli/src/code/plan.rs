@@ -3,9 +3,10 @@
 use super::read::{self, Resource};
 use super::{PlanArgs, diff, other_jobs, rules, source};
 use crate::client::{Client, ClientError, Page, Paginator};
+use crate::malformed::MalformedFileError;
 use crate::session::{Output, client, decode_response, validation_error};
 use crate::{print, teams};
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyRequest, ApplyResult, Source};
 use hyperverge_control_core::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
@@ -61,8 +62,9 @@ impl Plan {
         let removed_paths = source::removed_paths(paths, stored_paths.clone());
         let others = other_jobs::load(paths, &stored_paths, !removed_paths.is_empty());
         // A search of the whole repository also finds files for other installations.
+        let mut duplicates = BTreeMap::new();
         if removed_paths.is_empty() && !files.take_over {
-            other_jobs::reject_conflicts(&resources, &others)?;
+            duplicates = other_jobs::find_duplicates(&resources, &others);
         }
 
         let options = ApplyRequest {
@@ -81,7 +83,28 @@ impl Plan {
             // The stored resources can include a webhook's secret, which must stay out of CI logs.
             return_resources: Some(false),
         };
-        Ok(Self { resources, options, is_managed })
+        let plan = Self { resources, options, is_managed };
+        if !duplicates.is_empty() {
+            plan.reject_conflicts(&duplicates).await?;
+        }
+        Ok(plan)
+    }
+
+    /// Fails if the plan changes a resource that another job also defines, because each job would undo
+    /// the other's changes. `duplicates` maps indices of resources to the other job's file.
+    async fn reject_conflicts(&self, duplicates: &BTreeMap<usize, &str>) -> Result<()> {
+        for item in self.dry_run(&client()?).await?.result.items {
+            if let Some(index) = item.index
+                && let Some(other) = duplicates.get(&index)
+                && item.action.is(ApplyAction::Changed)
+            {
+                let message = format!(
+                    "{other} defines the same name differently; rename or remove one of them"
+                );
+                bail!(MalformedFileError::new(&self.resources[index].location, message));
+            }
+        }
+        Ok(())
     }
 
     pub(super) async fn dry_run(&self, client: &Client) -> Result<ApplyOutcome> {

@@ -99,6 +99,10 @@ impl PassphraseArgs {
                     let description = "the generated passphrase, from `backup-passphrase`,";
                     return Ok((generated_passphrase(settings)?, description));
                 }
+                // In a piped script, standard input is the rest of the script.
+                Ok(passphrase) if !std::io::stdin().is_terminal() => {
+                    return Ok((passphrase, "the passphrase from standard input's first line"));
+                }
                 result => result?,
             },
         };

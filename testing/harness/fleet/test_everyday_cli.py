@@ -15,6 +15,7 @@ from .case import TIMEOUT
 from .shell import ShellCase
 
 BULK_EDIT_SIZE = 200
+OTHER_UID = 65532
 
 
 class EverydayCli(ShellCase):
@@ -46,6 +47,18 @@ class EverydayCli(ShellCase):
         self.shell("hyperverge logout")
         self.assertIn("the context test has no session", self.shell("! hyperverge whoami").stderr)
         self.assertIn(email, self.shell("hyperverge whoami --context default").stdout)
+
+    def test_root_leaves_the_session_to_the_owner_of_its_directory(self):
+        self.start_with_cli()
+        del self.environment["HYPERVERGE_TOKEN"]
+        directory = self.directory / "user"
+        directory.mkdir()
+        os.chown(directory, OTHER_UID, OTHER_UID)
+        self.environment["XDG_CONFIG_HOME"] = str(directory)
+        email, password = OWNER_CREDENTIALS["email"], OWNER_CREDENTIALS["password"]
+        login = f"hyperverge login $HYPERVERGE_URL --email {email} --password-stdin"
+        self.shell(f"echo '{password}' | {login}")
+        self.assertEqual({path.stat().st_uid for path in directory.rglob("*")}, {OTHER_UID})
 
     def test_files_are_imported_and_applied_outside_git(self):
         self.start_with_cli()

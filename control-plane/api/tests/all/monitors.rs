@@ -80,9 +80,10 @@ async fn patch_updates_given_fields_and_null_restores_defaults() {
         .assert_status(200)
         .json();
     assert_eq!(
-        (&replaced_monitor["name"], &replaced_monitor["regions"]),
-        (&json!("other"), &json!(["*"]))
+        (&replaced_monitor["name"], &replaced_monitor["expect"]["body"]),
+        (&json!("other"), &json!(null))
     );
+    assert_eq!(replaced_monitor["regions"], json!(["eu-west"]));
 }
 
 #[tokio::test]
