@@ -269,11 +269,13 @@ async fn dnsdist_errors_report_specific_failure_reasons() {
         assert_eq!(dns_facts(&observation).truncated, tester.transport == "udp", "{observation:?}");
     }
 
-    // On stream transports, dnsdist closes the connection when it drops a query.
+    // On stream transports, dnsdist closes the connection when it drops a query. It sometimes resets
+    // the next connection too, so TLS gets a server of its own.
+    let tls_server = Dnsdist::start(&ca, bind.plaintext_addr);
     let [udp, tcp, tls, _] = all_transports(
         &context,
         dnsdist.plaintext_addr,
-        dnsdist.tls_addr,
+        tls_server.tls_addr,
         dnsdist.https_addr,
         DNSDIST_NAME,
     );
