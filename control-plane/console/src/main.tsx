@@ -16,6 +16,7 @@ import { behindSeconds, isEmpty, silentSince } from "./api/board";
 import { expired, resume, signedIn } from "./api/client";
 import { OpenIncidentsContext, useOpenIncidents } from "./api/incidents";
 import { me } from "./api/me";
+import { warnings } from "./api/warnings";
 import { Monitors } from "./pages/monitors";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
 import { Find } from "./parts/find";
@@ -48,6 +49,7 @@ const Settings = lazy(async () => (await import("./pages/settings")).Settings);
 const Start = lazy(async () => (await import("./pages/start")).OnboardingPage);
 const StatusPages = lazy(async () => (await import("./pages/status-pages")).StatusPages);
 const TwoFactorSetup = lazy(async () => (await import("./pages/two-factor-setup")).TwoFactorSetup);
+const WarningList = lazy(async () => (await import("./parts/warning-list")).WarningList);
 const WhatIf = lazy(async () => (await import("./pages/what-if")).WhatIf);
 
 /** An old address. Its query stays. */
@@ -125,6 +127,7 @@ function Console(): JSX.Element {
       <a class="skip" href="#content">Skip to content</a>
       <Navigation />
       <main id="content" tabIndex={-1}>
+        {warnings.value.length > 0 && <WarningList />}
         <Silence />
         <DemoDataNotice />
         <BackupNotices />

@@ -6,12 +6,13 @@ import { signal } from "@preact/signals";
 import createClient from "openapi-fetch";
 import type { FieldProblem, Problem, TokenPair, paths } from "./types";
 import { BASE_PATH } from "../base";
+import { collectWarnings, warnings } from "./warnings";
 
 const TIMEOUT_MS = 15_000;
 /** A check or a large report may take a minute. */
 const LONG_TIMEOUT_MS = 75_000;
 const BULK_UPDATE_TIMEOUT_MS = 900_000;
-const SLOW_PATHS = /\/(checks?|trace|test|apply|imports|backtests|reports\?.*)$/;
+const SLOW_PATHS = /\/(checks?|trace|test|replay|readiness|apply|imports|backtests|reports\?.*)$/;
 const BASE = `${BASE_PATH}/api/v1`;
 
 /** Null until it is known. */
@@ -63,10 +64,11 @@ async function exchange(request: Request): Promise<Response> {
     response = await send(request, body);
   }
   if (!response.ok) throw await refused(response);
+  if (request.method !== "GET") await collectWarnings(response);
   return response;
 }
 
-/** Each request throws `Refused` unless it succeeds. */
+/** Each request throws `Refused` unless it succeeds. The warnings of a write are shown without the caller's help. */
 export const api = createClient<ApiPaths>({ baseUrl: BASE, fetch: exchange });
 
 /** The body of the answer to a request of `api`. */
@@ -135,6 +137,7 @@ export async function join(token: string, password: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await api.POST("/auth/logout").catch(() => undefined);
+  warnings.value = [];
   access = null;
   expired.value = false;
   signedIn.value = false;
