@@ -119,6 +119,8 @@ pub const TRACEROUTE_TIMEOUT: Duration = Duration::from_secs(2);
 pub const MAX_STATUS_RANGES: usize = 32;
 /// Maximum number of DNS answers stored with a result.
 pub const MAX_STORED_DNS_ANSWERS: usize = 32;
+/// Maximum number of further hosts whose certificate expiry is stored with a result.
+pub const MAX_OTHER_TLS_HOSTS: usize = 16;
 /// Maximum length of a string in a result's details.
 pub const MAX_DETAIL_TEXT_BYTES: usize = 255;
 /// Maximum encoded size of a result's details.

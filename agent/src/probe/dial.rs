@@ -68,7 +68,7 @@ pub async fn handshake_tls<S: TimedStream>(
         .map_or(elapsed, |stream| stream.total_wait().saturating_sub(initial_wait_time));
     add_duration(&mut observation.phases.tls, peer_time);
     if let Some(facts) = handshake.take_facts(result.as_ref().ok()) {
-        tls::record_facts(observation, facts);
+        tls::record_facts(observation, display_name, facts);
     }
     Ok(VerifiedStream { stream: result?, client_cert_requested: handshake.client_cert_requested() })
 }

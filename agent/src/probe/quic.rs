@@ -101,7 +101,7 @@ pub async fn connect(
     let result = deadline.run_phase(Phase::Tls, race.run(candidates, attempt)).await;
     add_duration(&mut observation.phases.tls, elapsed_since(start));
     if let Some(facts) = tls_facts.into_inner().unwrap_or_else(PoisonError::into_inner) {
-        tls::record_facts(observation, facts);
+        tls::record_facts(observation, target.display_name, facts);
     }
 
     match result.unwrap_or_else(|timeout| Err(race.handle_timeout(timeout))) {

@@ -9,7 +9,8 @@ use anyhow::Result;
 use hyperverge_api_types::{
     Heartbeat, JobReport, MonitorOutline, MonitorRegions, MonitorRevision, RegionState, Timestamp,
 };
-use hyperverge_control_core::correlation::CrossCheck;
+use hyperverge_control_core::correlation::{CrossCheck, RegionState as RegionHealth};
+use hyperverge_control_core::incident::certificate::target_host;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
 use std::io::IsTerminal;
@@ -34,7 +35,7 @@ pub(super) async fn print_monitor(client: &Client, monitor: &Value) -> Result<()
     let regions = client.monitor_regions(id).await?;
     print::line(&describe_verdict(&spec, &regions));
     print_open_incidents(client, id).await?;
-    describe_expiries(&regions).iter().for_each(|line| print::line(line));
+    describe_expiries(&spec.target, &regions).iter().for_each(|line| print::line(line));
 
     print::line("");
     if spec.kind.is(Kind::Heartbeat) {
@@ -60,18 +61,28 @@ async fn print_open_incidents(client: &Client, id: &str) -> Result<()> {
 }
 
 /// Describes the earliest certificate and domain expiry in the regions' latest checks.
-fn describe_expiries(regions: &MonitorRegions) -> Vec<String> {
-    let details: Vec<Value> = regions.items.iter().map(|item| json!(item.details)).collect();
+fn describe_expiries(target: &str, regions: &MonitorRegions) -> Vec<String> {
+    // A region without data may have missed a renewal.
+    let has_data = |item: &RegionState| !item.state.is(RegionHealth::Unknown);
+    let is_any_current = regions.items.iter().any(has_data);
+    let current = regions.items.iter().filter(|item| has_data(item) || !is_any_current);
+    let details: Vec<Value> = current.map(|item| json!(item.details)).collect();
     let earliest = |field: &str| {
         let seconds = details.iter().filter_map(|details| details["tls"][field].as_i64());
         let earliest_s = seconds.filter(|seconds| *seconds > 0).min()?;
         Some(Timestamp(earliest_s.saturating_mul(1_000)))
     };
     let leaf = earliest("leaf_expires_s");
+    let mut handshakes = details.iter().map(|details| &details["tls"]);
+    let first =
+        handshakes.find(|tls| tls["leaf_expires_s"].as_i64() == leaf.map(|at| at.0 / 1_000));
+    let host =
+        first.and_then(|tls| tls["host"].as_str()).filter(|host| *host != target_host(target));
+    let leaf_noun = host.map_or("Certificate".to_owned(), |host| format!("Certificate of {host}"));
     let chain = earliest("chain_expires_s").filter(|at| leaf.is_some_and(|leaf| at.0 < leaf.0));
     let domain = details.iter().filter_map(|details| details["domain"]["expires"].as_str());
     let expiries = [
-        ("Certificate", leaf),
+        (leaf_noun.as_str(), leaf),
         ("Intermediate certificate", chain),
         ("Domain", domain.filter_map(|date| date.parse().ok()).min()),
     ];

@@ -111,7 +111,7 @@ async fn plan_changes(
     let mut open_incidents =
         incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
-    let is_relevant = |id, certificate: Certificate, seen_at| {
+    let is_relevant = |id, certificate: &Certificate, seen_at| {
         verdicts
             .get(&id)
             .is_none_or(|state| !certificate.may_be_replaced(seen_at, state.since, now))

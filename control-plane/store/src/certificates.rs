@@ -94,7 +94,7 @@ pub async fn load_observed_certificates(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-    is_relevant: impl Fn(MonitorId, Certificate, Timestamp) -> bool,
+    is_relevant: impl Fn(MonitorId, &Certificate, Timestamp) -> bool,
 ) -> Result<BTreeMap<MonitorId, CertificatesByRegion>, StoreError> {
     let sql = crate::in_list_sql!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
             c.certificate_expires_s, c.details, c.due_us / 1000 AS due_at
@@ -113,7 +113,7 @@ pub async fn load_observed_certificates(
         let details = row.get::<Option<Vec<u8>>>("details")?;
         let certificate =
             earliest_certificate(row.get("certificate_expires_s")?, details.as_deref());
-        if let Some(certificate) = certificate
+        if let Some(certificate) = &certificate
             && !is_relevant(row.get("monitor_id")?, certificate, row.get("due_at")?)
         {
             continue;
@@ -123,7 +123,7 @@ pub async fn load_observed_certificates(
         {
             let regions = certificates_by_monitor.entry(row.get("monitor_id")?).or_default();
             let earliest_expiring = regions.entry(row.get("region")?).or_default();
-            *earliest_expiring = earliest_expiring.iter().copied().chain(certificate).min();
+            *earliest_expiring = earliest_expiring.take().into_iter().chain(certificate).min();
         }
     }
     Ok(certificates_by_monitor)
@@ -144,5 +144,6 @@ fn earliest_certificate(
         expires_at: Timestamp::from_millis(expires_s.saturating_mul(1_000)),
         lifetime: lifetime.is_positive().then_some(lifetime),
         is_intermediate,
+        host: tls.host,
     })
 }

@@ -5,16 +5,16 @@ use super::{Row, StoreError, Tx};
 use crate::bulk_reads::deserialize_nullable_bytes;
 use crate::{damage, fetch_bulk_by_monitor, from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::incident::certificate::{expiries_by_host, target_host};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::date::parse_rfc3339;
-use hyperverge_protocol::egress::parse_url;
-use hyperverge_protocol::outcome::Details;
+use hyperverge_protocol::outcome::{Details, TlsFacts};
 use hyperverge_protocol::probes::{FactValue, domain};
 use hyperverge_protocol::wire;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// The earliest expiry that any of an enabled monitor's regions observes.
+/// The earliest expiry that any of an enabled monitor's regions observes on one host.
 #[derive(Debug, Clone)]
 pub struct MonitorExpiry {
     pub id: MonitorId,
@@ -23,7 +23,7 @@ pub struct MonitorExpiry {
     pub expires_at: Timestamp,
 }
 
-/// Returns the monitors whose certificates expire by `until`.
+/// Returns the certificates that expire by `until`, for each monitor and each host that it checks.
 pub async fn list_certificates(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -58,11 +58,63 @@ pub async fn list_certificates(
             AND COALESCE(o.target_revision, m.target_revision) = m.target_revision
         GROUP BY m.organisation_id, m.id";
     let parse_row = |row: &Row| {
-        let host = target_host(&row.get::<String>("open_spec")?);
+        let host = host_in_spec(&row.get::<String>("open_spec")?);
         Ok(from_row!(row => MonitorExpiry { get: id, name, expires_at; .. host: host, }))
     };
     let values = params![organisation, until, until.as_secs(), max_due_time(tx).await?];
-    tx.fetch_as(SQL, values, parse_row).await
+    let monitors: Vec<MonitorExpiry> = tx.fetch_as(SQL, values, parse_row).await?;
+    let ids = monitors.iter().map(|monitor| monitor.id).collect();
+    let mut handshakes = load_handshakes(tx, organisation, ids).await?;
+
+    let mut expiries = Vec::new();
+    for monitor in monitors {
+        let handshakes = handshakes.remove(&monitor.id).unwrap_or_default();
+        let mut by_host = expiries_by_host(monitor.expires_at, handshakes);
+        if by_host.is_empty() {
+            by_host.insert(monitor.host.clone(), monitor.expires_at);
+        }
+        for (host, expires_at) in by_host.into_iter().filter(|(_, at)| *at <= until) {
+            expiries.push(MonitorExpiry { host, expires_at, ..monitor.clone() });
+        }
+    }
+    Ok(expiries)
+}
+
+/// Returns the latest TLS handshake in each region that checks the monitors.
+async fn load_handshakes(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    ids: Vec<MonitorId>,
+) -> Result<BTreeMap<MonitorId, Vec<TlsFacts>>, StoreError> {
+    #[derive(Deserialize)]
+    struct CheckRow {
+        #[serde(rename = "due_us")]
+        _due: i64,
+        #[serde(deserialize_with = "deserialize_nullable_bytes")]
+        details: Option<Vec<u8>>,
+        id: MonitorId,
+    }
+
+    let sql = latest_checks_sql!(
+        tx,
+        "c.due_us",
+        bytes["c.details"],
+        uuids["s.monitor_id"],
+        "series s CROSS JOIN monitors m",
+        "+revision >= m.target_revision AND certificate_expires_s IS NOT NULL",
+        "s.organisation_id = $1 AND m.organisation_id = $1 AND m.id = s.monitor_id
+            AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
+                AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
+                AND a.ended_at IS NULL)"
+    );
+    let values = params![organisation, max_due_time(tx).await?];
+    let rows: Vec<CheckRow> = fetch_bulk_by_monitor(tx, sql, values, ids).await?;
+
+    let mut handshakes: BTreeMap<MonitorId, Vec<TlsFacts>> = BTreeMap::new();
+    for CheckRow { details, id, .. } in rows {
+        handshakes.entry(id).or_default().extend(decode_details(details).tls);
+    }
+    Ok(handshakes)
 }
 
 /// Returns the domain monitors whose registrations expire by `until`.
@@ -104,9 +156,9 @@ pub async fn list_domains(
 
     let mut monitors: BTreeMap<MonitorId, MonitorExpiry> = BTreeMap::new();
     for CheckRow { name, spec, details, id } in rows {
-        let expiry = details.as_deref().and_then(decode_domain_expiry);
+        let expiry = domain_expiry(&decode_details(details));
         if let Some(expires_at) = expiry.filter(|at| *at <= until) {
-            let host = target_host(&spec);
+            let host = host_in_spec(&spec);
             let monitor =
                 monitors.entry(id).or_insert(MonitorExpiry { id, name, host, expires_at });
             monitor.expires_at = monitor.expires_at.min(expires_at);
@@ -115,24 +167,22 @@ pub async fn list_domains(
     Ok(monitors.into_values().collect())
 }
 
-/// Returns a target's host, with any unusual port. The `host` column can be a proxy instead.
-fn target_host(spec_json: &str) -> String {
+/// Returns the host of a specification's target. The `host` column can be a proxy instead.
+fn host_in_spec(spec_json: &str) -> String {
     #[derive(Default, Deserialize)]
     struct Spec {
         target: String,
     }
 
-    let Spec { target } = serde_json::from_str(spec_json).unwrap_or_default();
-    let url = parse_url(&target).ok();
-    match url.as_ref().and_then(|url| Some((url.host_str()?, url.port()))) {
-        Some((host, Some(port))) => format!("{host}:{port}"),
-        Some((host, None)) => host.to_owned(),
-        None => target.trim_end_matches(":443").to_owned(),
-    }
+    target_host(&serde_json::from_str::<Spec>(spec_json).unwrap_or_default().target)
 }
 
-fn decode_domain_expiry(details: &[u8]) -> Option<Timestamp> {
-    let details = Details::from_wire(&damage::decode::<wire::Details>("details", details)?);
+fn decode_details(bytes: Option<Vec<u8>>) -> Details {
+    let details = bytes.and_then(|bytes| damage::decode::<wire::Details>("details", &bytes));
+    Details::from_wire(&details.unwrap_or_default())
+}
+
+fn domain_expiry(details: &Details) -> Option<Timestamp> {
     let FactValue::Text(date) = details.facts.get(&domain::EXPIRES)? else { return None };
     parse_rfc3339(date).map(Timestamp::from_millis)
 }

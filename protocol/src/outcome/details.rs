@@ -3,10 +3,11 @@
 //! They are transmitted and stored as encoded `wire::Details`, and returned by the API as JSON.
 
 use super::{Measurements, Reason, ResponseHeader, StepResult};
-use crate::limits::{MAX_ADDRESSES, MAX_STORED_DNS_ANSWERS};
+use crate::limits::{MAX_ADDRESSES, MAX_OTHER_TLS_HOSTS, MAX_STORED_DNS_ANSWERS};
 use crate::probes::{KindFacts, sanitise_detail};
 use crate::wire;
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// Protocol-specific details of a check. Sections that do not apply are omitted.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -107,6 +108,16 @@ pub struct TlsFacts {
     pub subject: String,
     /// Common name of the leaf's issuer.
     pub issuer: String,
+    /// The host that presented the certificate, with its port unless that is 443. After a redirect
+    /// or in a flow, this may not be the target. Omitted by agents up to 0.6.0.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub host: String,
+    /// The leaf certificate's expiry time on each other host that the check connected to, in
+    /// seconds since the Unix epoch. Contains the 16 hosts whose certificates expire first.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub other_hosts: BTreeMap<String, i64>,
 }
 
 /// Details of the DNS response.
@@ -173,6 +184,8 @@ impl Details {
                 chain_expires_s: tls.chain_expires_s,
                 subject: sanitise_detail(&tls.subject),
                 issuer: sanitise_detail(&tls.issuer),
+                host: sanitise_detail(&tls.host),
+                other_hosts: limit_hosts(&tls.other_hosts),
             }),
             dns: self.dns.as_ref().map(|dns| wire::DnsDetails {
                 rcode: sanitise_detail(&dns.rcode),
@@ -224,6 +237,8 @@ impl Details {
                 chain_subject: String::new(),
                 subject: sanitise_detail(&tls.subject),
                 issuer: sanitise_detail(&tls.issuer),
+                host: sanitise_detail(&tls.host),
+                other_hosts: limit_hosts(&tls.other_hosts),
             }),
             dns: details.dns.as_ref().map(|dns| DnsFacts {
                 rcode: sanitise_detail(&dns.rcode),
@@ -257,6 +272,14 @@ impl Details {
                 .collect(),
         }
     }
+}
+
+/// Keeps the hosts whose certificates expire first.
+fn limit_hosts(expiries: &BTreeMap<String, i64>) -> BTreeMap<String, i64> {
+    let mut hosts = Vec::from_iter(expiries);
+    hosts.sort_by_key(|(_, expires_s)| **expires_s);
+    hosts.truncate(MAX_OTHER_TLS_HOSTS);
+    hosts.into_iter().map(|(host, expires_s)| (sanitise_detail(host), *expires_s)).collect()
 }
 
 /// Decodes a hex-encoded SHA-256 hash.

@@ -73,7 +73,17 @@ impl MinValidity {
         let remaining_s = |expires_s: i64| expires_s.saturating_sub(now_s);
         let leaf_remaining_s = observation.certificate_expires_s.map(remaining_s);
         if let Some(format_message) = check_validity(self.leaf, leaf_remaining_s, lifetime_s) {
-            return Some((Reason::CertificateDays, format_message("")));
+            // Say which host needs a renewal if the check connected to several.
+            let host_clause = match tls {
+                Some(tls)
+                    if !tls.other_hosts.is_empty()
+                        && observation.certificate_expires_s == Some(tls.leaf_expires_s) =>
+                {
+                    format!("{}: ", tls.host)
+                }
+                _ => String::new(),
+            };
+            return Some((Reason::CertificateDays, format_message(&host_clause)));
         }
 
         let chain_remaining_s = tls.map(|tls| remaining_s(tls.chain_expires_s));
@@ -110,7 +120,7 @@ fn check_validity(
         _ => return None,
     };
 
-    Some(move |chain_clause: &str| match remaining_s {
+    Some(move |clause: &str| match remaining_s {
         None => {
             FailureMessage::mismatch(Observed::NoCertificate, "a certificate to check for expiry")
         }
@@ -121,12 +131,12 @@ fn check_validity(
                 Some(_) if days <= 2 => Observed::CertificateHoursLeft(hours),
                 _ => Observed::CertificateDaysLeft(days),
             };
-            if chain_clause.is_empty() {
+            if clause.is_empty() {
                 FailureMessage::mismatch(observed, format!("at least {required_text}"))
             } else {
                 // This text is too long for an alert's subject line. Return it as a plain message,
                 // so that the subject line shows the failure reason instead.
-                format!("{chain_clause}{observed}, expected at least {required_text}").into()
+                format!("{clause}{observed}, expected at least {required_text}").into()
             }
         }
     })

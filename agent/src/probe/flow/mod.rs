@@ -7,7 +7,7 @@ use super::deadline::{Deadline, with_deadline};
 use super::dial::add_duration;
 use super::failure::Failure;
 use super::http::Session;
-use super::{CheckId, Probe, ProbeContext, ProbeOutput, limits};
+use super::{CheckId, Probe, ProbeContext, ProbeOutput, limits, tls};
 use hyperverge_agent_core::evaluator::{Evaluator, ResponseData};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::Context;
@@ -139,9 +139,10 @@ fn merge(total: &mut Observation, step: Observation) {
     }
 
     if let Some(details) = step.details {
-        let merged = total.details_mut();
-        merged.tls = merged.tls.take().or(details.tls);
-        merged.http = details.http.filter(|http| !http.headers.is_empty());
+        if let Some(facts) = details.tls {
+            tls::record_facts(total, &facts.host.clone(), facts);
+        }
+        total.details_mut().http = details.http.filter(|http| !http.headers.is_empty());
     }
     // An excerpt of the body is only recorded for a step that failed.
     total.sample = step.sample;
@@ -149,5 +150,4 @@ fn merge(total: &mut Observation, step: Observation) {
     total.address = step.address.or(total.address);
     total.body_bytes = total.body_bytes.saturating_add(step.body_bytes);
     total.redirects = total.redirects.saturating_add(step.redirects);
-    total.certificate_expires_s = total.certificate_expires_s.or(step.certificate_expires_s);
 }

@@ -37,8 +37,6 @@ pub(super) fn chain_facts(
     let expiries = info.early_expiries.iter().filter(is_on_path);
     let first_expiry = expiries.min_by_key(|expiry| expiry.expires_secs);
     Some(TlsFacts {
-        version: String::new(),
-        cipher: String::new(),
         fingerprint: hex::encode(fingerprint),
         leaf_expires_s: info.leaf_expires_secs,
         lifetime_s: info.lifetime_secs,
@@ -46,6 +44,7 @@ pub(super) fn chain_facts(
         chain_subject: first_expiry.map(|expiry| expiry.subject.clone()).unwrap_or_default(),
         subject: info.subject.into(),
         issuer: info.issuer.into(),
+        ..TlsFacts::default()
     })
 }
 
@@ -126,19 +125,23 @@ fn iana_cipher_name(name: &str) -> String {
     }
 }
 
-/// Stores `facts` in the observation. If a check makes several handshakes, the earliest leaf and
-/// chain expiries are kept.
-pub fn record_facts(observation: &mut Observation, facts: TlsFacts) {
-    let earliest_expiry = observation
-        .certificate_expires_s
-        .map_or(facts.leaf_expires_s, |previous| previous.min(facts.leaf_expires_s));
-    observation.certificate_expires_s = Some(earliest_expiry);
+/// Stores the certificate that `host` presented. If a check makes several handshakes, the details
+/// of the chain that expires first are kept, and only the expiry time of the other hosts.
+pub fn record_facts(observation: &mut Observation, host: &str, mut facts: TlsFacts) {
+    host.trim_end_matches(":443").clone_into(&mut facts.host);
+    let expiries = facts.other_hosts.values().copied().chain(observation.certificate_expires_s);
+    observation.certificate_expires_s = Some(expiries.fold(facts.leaf_expires_s, i64::min));
 
-    let stored_facts = &mut observation.details_mut().tls;
-    let expiry_key = |facts: &TlsFacts| (facts.chain_expires_s, facts.leaf_expires_s);
-    if stored_facts.as_ref().is_none_or(|previous| expiry_key(&facts) < expiry_key(previous)) {
-        *stored_facts = Some(facts);
+    if let Some(mut other) = observation.details_mut().tls.take() {
+        let expiry_key = |facts: &TlsFacts| (facts.chain_expires_s, facts.leaf_expires_s);
+        if expiry_key(&other) <= expiry_key(&facts) {
+            std::mem::swap(&mut other, &mut facts);
+        }
+        facts.other_hosts.append(&mut other.other_hosts);
+        facts.other_hosts.insert(other.host, other.leaf_expires_s);
+        facts.other_hosts.remove(&facts.host);
     }
+    observation.details_mut().tls = Some(facts);
 }
 
 #[cfg(test)]
@@ -211,18 +214,22 @@ mod tests {
             ..TlsFacts::default()
         };
         let mut observation = Observation::new(Outcome::Ok, None, "");
-        for (facts, leaf, chain) in [
-            (facts_with_expiry(500, 400), 500, 400),
-            (facts_with_expiry(450, 450), 450, 400),
-            (facts_with_expiry(900, 300), 450, 300),
-            (facts_with_expiry(950, 950), 450, 300),
+        for (host, facts, leaf, chain) in [
+            ("a:443", facts_with_expiry(500, 400), 500, 400),
+            ("b:8443", facts_with_expiry(450, 450), 450, 400),
+            ("c:443", facts_with_expiry(900, 300), 450, 300),
+            ("c", facts_with_expiry(950, 950), 450, 300),
         ] {
-            record_facts(&mut observation, facts);
+            record_facts(&mut observation, host, facts);
             assert_eq!(observation.certificate_expires_s, Some(leaf));
             assert_eq!(
                 observation.details_mut().tls.as_ref().map(|tls| tls.chain_expires_s),
                 Some(chain)
             );
         }
+
+        let tls = observation.details_mut().tls.take().expect("facts");
+        assert_eq!(tls.host, "c");
+        assert_eq!(tls.other_hosts, [("a".to_owned(), 500), ("b:8443".to_owned(), 450)].into());
     }
 }

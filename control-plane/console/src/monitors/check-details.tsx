@@ -13,9 +13,7 @@ export function CheckDetails({ check }: { check: CheckResult }): JSX.Element {
   const statusError = check.reason === "status" && check.message;
   const bodySize =
     check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `;
-  const expiry = check.certificate_expires_at
-    ? `, expires ${full(check.certificate_expires_at)}`
-    : "";
+  const expiry = tls?.leaf_expires_s ? `, expires ${full(tls.leaf_expires_s * 1000)}` : "";
 
   const rows: [string, string | null | undefined][] = [
     ["Time", fullWithSeconds(check.started_at)],
@@ -40,6 +38,7 @@ export function CheckDetails({ check }: { check: CheckResult }): JSX.Element {
     ],
     ["HTTP", http && `${http.version}, ${bodySize}${check.redirects} redirects`],
     ["Certificate", tls && `${tls.subject}, issued by ${tls.issuer}${expiry}`],
+    ["Presented by", tls?.host],
     ["Fingerprint", tls?.fingerprint],
     [
       "DNS answer",

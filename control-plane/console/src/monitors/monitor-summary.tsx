@@ -2,24 +2,20 @@
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { now } from "../api/client";
-import { useLoad } from "../api/load";
-import type { Monitor } from "../api/types";
+import { type Loaded, useLoad } from "../api/load";
+import type { Monitor, MonitorRegions } from "../api/types";
 import { formatError } from "../errors";
 import { describeWorstRegions } from "../incidents/summary";
-import { href } from "../routes";
-import { describeRegionStates } from "./status-text";
-import { duration, full, stamp } from "../time";
-import { KIND, type State, UNCONFIRMED } from "../words";
-import { BlockedTargetHelp } from "../regions/egress-help";
-import { MonitorDifferences } from "../regions/differences";
 import { Badge } from "../parts/glyph";
+import { MonitorDifferences } from "../regions/differences";
+import { BlockedTargetHelp } from "../regions/egress-help";
+import { href } from "../routes";
+import { duration, stamp } from "../time";
+import { KIND, type State, UNCONFIRMED } from "../words";
+import { describeCertificates } from "./certificates";
+import { describeRegionStates } from "./status-text";
 
 const REFRESH_SECONDS = 3;
-/**
- * Regions can see different certificates, so this many recent checks are searched for the earliest
- * expiry date.
- */
-const RECENT_CHECK_LIMIT = 50;
 
 /**
  * Shows the monitor's status badge. Another badge appears if the monitor is silenced, or if the
@@ -51,16 +47,13 @@ export function MonitorBadges({ id, state }: { id: string; state: State }): JSX.
 }
 
 export function MonitorSummary({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
-  const { data: checks } = useLoad(
-    "/monitors/{id}/results",
-    { path: { id }, query: { limit: RECENT_CHECK_LIMIT } },
-    60,
-  );
-  const certificateExpiry = [...Map.groupBy(checks?.items ?? [], (check) => check.region).values()]
-    .flatMap(([latest]) => latest?.certificate_expires_at ?? [])
-    .sort()[0];
-  const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
   const isHeartbeat = monitor.kind === "heartbeat";
+  const regions = useLoad(
+    "/monitors/{id}/regions",
+    isHeartbeat ? null : { path: { id } },
+    REFRESH_SECONDS,
+  );
+  const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
   const schedule = monitor.heartbeat?.cron
     ? `on the schedule ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})`
     : `every ${duration(monitor.interval ?? "30s")}`;
@@ -70,7 +63,7 @@ export function MonitorSummary({ id, monitor }: { id: string; monitor: Monitor }
       {!monitor.enabled && <p>This monitor is paused, so no checks are running.</p>}
       {monitor.enabled && isHeartbeat && <p>Expects a ping {schedule}.</p>}
       {monitor.enabled && !isHeartbeat && (
-        <RegionStates id={id} interval={monitor.interval ?? "30s"} />
+        <RegionStates id={id} regions={regions} interval={monitor.interval ?? "30s"} />
       )}
       <ul class="facts">
         {monitor.title && (
@@ -95,7 +88,9 @@ export function MonitorSummary({ id, monitor }: { id: string; monitor: Monitor }
             Managed as code ({monitor.source}). The next apply will overwrite edits made here.
           </li>
         )}
-        {certificateExpiry && <li>Certificate valid until {full(certificateExpiry)}</li>}
+        {describeCertificates(regions.data?.items ?? [], now()).map((text) => (
+          <li key={text}>{text}</li>
+        ))}
         {monitor.runbook && (
           <li>
             <a href={monitor.runbook} rel="noreferrer noopener" target="_blank">
@@ -108,12 +103,14 @@ export function MonitorSummary({ id, monitor }: { id: string; monitor: Monitor }
   );
 }
 
-function RegionStates({ id, interval }: { id: string; interval: string }): JSX.Element {
-  const { data, isCurrent, error } = useLoad(
-    "/monitors/{id}/regions",
-    { path: { id } },
-    REFRESH_SECONDS,
-  );
+interface RegionStatesProps {
+  id: string;
+  regions: Loaded<MonitorRegions>;
+  interval: string;
+}
+
+function RegionStates({ id, regions, interval }: RegionStatesProps): JSX.Element {
+  const { data, isCurrent, error } = regions;
 
   // While loading, a non-breaking space keeps the line from collapsing.
   const statusText =

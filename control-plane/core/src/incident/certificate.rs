@@ -9,12 +9,14 @@ use super::{
     reconcile, severity,
 };
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
+use crate::notification::sanitise_line;
 use crate::recovery::{FailedRegion, IncidentCloseReason, Proof};
 use crate::time::{TimeDelta, Timestamp};
 use crate::time_text::{format_elapsed, format_utc};
+use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::failure::Observed;
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::outcome::{Reason, TlsFacts};
 use std::collections::{BTreeMap, BTreeSet};
 
 const FIRST_WARNING: TimeDelta = TimeDelta::from_days(14);
@@ -23,7 +25,7 @@ const FIRST_WARNING: TimeDelta = TimeDelta::from_days(14);
 pub const TRACKING_WINDOW: TimeDelta = FIRST_WARNING.saturating_add(TimeDelta::from_days(1));
 
 /// A certificate observed by a check.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Certificate {
     pub expires_at: Timestamp,
     /// The certificate's total validity period, or `None` if the agent is too old to report it.
@@ -31,6 +33,45 @@ pub struct Certificate {
     /// Whether this is a CA's certificate that expires before the leaf. `lifetime` is still the
     /// leaf's, because renewing the leaf also replaces its chain.
     pub is_intermediate: bool,
+    /// The host that presented the certificate, or an empty string if the agent didn't report it.
+    pub host: String,
+}
+
+/// Returns the host in a monitor's target, with any unusual port.
+pub fn target_host(target: &str) -> String {
+    let url = parse_url(target).ok();
+    match url.as_ref().and_then(|url| Some((url.host_str()?, url.port()))) {
+        Some((host, Some(port))) => format!("{host}:{port}"),
+        Some((host, None)) => host.to_owned(),
+        None => target.trim_end_matches(":443").to_owned(),
+    }
+}
+
+/// Returns when the certificate of each of a monitor's hosts expires, given the latest `handshakes`
+/// of its regions. Returns an empty map if no handshake names its host.
+///
+/// `earliest` is the monitor's first expiry. It also covers older checks, so it may be missing from
+/// the handshakes, and it excludes outdated regions, so a handshake may expire before it.
+pub fn expiries_by_host(
+    earliest: Timestamp,
+    handshakes: Vec<TlsFacts>,
+) -> BTreeMap<String, Timestamp> {
+    let earliest_s = earliest.as_secs();
+    let mut expiries = Vec::new();
+    for tls in handshakes.into_iter().filter(|tls| !tls.host.is_empty()) {
+        let is_chain_first = tls.chain_expires_s == earliest_s;
+        expiries.push((if is_chain_first { earliest_s } else { tls.leaf_expires_s }, tls.host));
+        expiries.extend(tls.other_hosts.into_iter().map(|(host, expires_s)| (expires_s, host)));
+    }
+    expiries.retain(|(expires_s, _)| *expires_s >= earliest_s);
+    expiries.sort();
+
+    let mut by_host =
+        BTreeMap::from_iter(expiries.first().map(|(_, host)| (host.clone(), earliest)));
+    for (expires_s, host) in expiries {
+        by_host.entry(host).or_insert(Timestamp::from_millis(expires_s.saturating_mul(1_000)));
+    }
+    by_host
 }
 
 /// The expiry warnings already raised for a monitor's certificate.
@@ -81,7 +122,7 @@ impl Certificate {
     /// Returns `true` if the certificate has expired, but may be gone: it was only seen while it was
     /// valid, or during an outage that has since ended.
     pub fn may_be_replaced(
-        self,
+        &self,
         seen_at: Timestamp,
         verdict_since: Timestamp,
         now: Timestamp,
@@ -90,7 +131,7 @@ impl Certificate {
     }
 
     /// Returns how many warnings should have been raised by `now`.
-    fn warnings_due(self, now: Timestamp) -> i64 {
+    fn warnings_due(&self, now: Timestamp) -> i64 {
         let first_threshold =
             self.lifetime.map_or(FIRST_WARNING, |lifetime| FIRST_WARNING.min(lifetime / 10));
         let remaining = self.expires_at - now;
@@ -141,7 +182,7 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     if input.certificates.is_empty() {
         return unchanged;
     }
-    let Some(&earliest) = earliest else {
+    let Some(earliest) = earliest else {
         return (
             resolution_for("the monitor no longer uses TLS")
                 .resolve_without_recovery(IncidentCloseReason::SubjectChanged),
@@ -188,9 +229,14 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     }
 }
 
-fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
+fn expiry_warning(input: &Input<'_>, certificate: &Certificate, now: Timestamp) -> Failure {
     let remaining = certificate.expires_at - now;
-    let noun = if certificate.is_intermediate { "intermediate certificate" } else { "certificate" };
+    let mut noun =
+        if certificate.is_intermediate { "intermediate certificate" } else { "certificate" }
+            .to_owned();
+    if !certificate.host.is_empty() && certificate.host != target_host(&input.spec.target) {
+        noun = format!("{noun} of {}", sanitise_line(&certificate.host));
+    }
     let expiry = if remaining > TimeDelta::ZERO {
         format!("{noun} expires in {}", format_elapsed(remaining))
     } else {
@@ -221,13 +267,13 @@ fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -
 /// `is_expiring`.
 fn region_views(
     input: &Input<'_>,
-    is_expiring: impl Fn(Certificate) -> bool,
+    is_expiring: impl Fn(&Certificate) -> bool,
     expiry: &str,
     now: Timestamp,
 ) -> Vec<RegionView> {
     let since = input.open_incident.map_or(now, |incident| incident.started_at);
     let view = |(region, certificate): (&String, &Option<Certificate>)| {
-        let expires_soon = certificate.is_some_and(&is_expiring);
+        let expires_soon = certificate.as_ref().is_some_and(&is_expiring);
         RegionView {
             region: region.clone(),
             region_id: None,
