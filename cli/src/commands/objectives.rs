@@ -10,7 +10,6 @@ use crate::resource::{Definition, Flag, Resource, Verb, parse, print_rows};
 use crate::teams;
 use anyhow::Result;
 use hyperverge_api_types::Objective;
-use hyperverge_control_core::objective::ObjectiveStatus;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::{format_elapsed, format_percent};
 use serde_json::Value;
@@ -93,19 +92,7 @@ impl Resource for Objective {
             count => format!("{} ({count} without data)", state.monitors),
         };
 
-        // A monthly SLO can be below target without being missed, because the rest of the month may
-        // make up for it.
-        let is_below_target = budget
-            .achieved
-            .is_some_and(|ratio| (ratio * 1e6).round() < (self.target * 1e4).round());
-        let status = match budget.status.is(ObjectiveStatus::Met) {
-            false if budget.status.is(ObjectiveStatus::Unknown) && budget.achieved.is_some() => {
-                "no data now".to_owned()
-            }
-            true if is_below_target => "below target so far".to_owned(),
-            _ => budget.status.to_string(),
-        };
-
+        let status = budget.status_text();
         row![self.name, target, self.window, status, achieved_percent, remaining_budget, monitors]
     }
 

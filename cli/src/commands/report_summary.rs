@@ -71,7 +71,7 @@ pub(super) fn print(report: &Report) {
     ));
 
     let slo_row = |Objective { name, target, budget }: &Objective| {
-        row![name, format!("{target}%"), percent(budget.achieved), budget.status]
+        row![name, format!("{target}%"), percent(budget.achieved), budget.status_text()]
     };
     print_section(&["SLO", "TARGET", "ACHIEVED", "STATUS"], objectives.iter().map(slo_row));
     print_section(&columns("GROUP"), labels.iter().map(|group| group.figures.row(&group.value)));
@@ -103,7 +103,7 @@ fn columns(first: &str) -> [&str; 5] {
 
 impl Figures {
     fn row(&self, name: &str) -> Vec<String> {
-        let downtime = format_elapsed(TimeDelta::from_secs(self.time.down.round() as i64));
+        let downtime = format_elapsed(TimeDelta::from_secs(self.time.down as i64));
         let p95 = display_or_empty(&self.checks.p95_ms.map(times::display_latency));
         row![name, percent(self.time.uptime), downtime, self.outages, p95]
     }

@@ -46,6 +46,7 @@ struct GroupTotals {
     unresolved_count: u64,
     acknowledged_count: u64,
     notified: bool,
+    started_at: Option<Timestamp>,
 }
 
 impl CauseRow {
@@ -86,6 +87,7 @@ pub(crate) fn to_rows(incidents: &[Value], is_collapsed: bool) -> Result<Vec<Cau
             row.state = group.state().to_owned();
             row.summary.clone_from(&group.summary);
             row.notified = group.notified;
+            row.started_at = group.started_at.unwrap_or(row.started_at);
         }
         Ok(row)
     };

@@ -115,8 +115,8 @@ pub(super) async fn list_top(options: TopOptions) -> Result<()> {
 
     output.print(&json!(page), |page: &Page<AlertCount>| {
         let rows: Vec<_> = page.items.iter().map(count_row).collect();
-        print::table(&["MONITOR", "ALERTS", "INCIDENTS", "DURATION", "LATEST"], &rows);
-        if let Some(AlertCount { monitor, alerts: 2.., .. }) = page.items.first() {
+        print::table(&["MONITOR", "ALERTS", "INCIDENTS", "OUTAGES", "DURATION", "LATEST"], &rows);
+        if let Some(AlertCount { monitor, alerts: 2.., deleted: false, .. }) = page.items.first() {
             print::stderr_line(&format!(
                 "To try quieter settings, run `hyperverge backtest {monitor} --from 7d --notify-after 5m`."
             ));
@@ -128,5 +128,6 @@ pub(super) async fn list_top(options: TopOptions) -> Result<()> {
 
 fn count_row(count: &AlertCount) -> Vec<String> {
     let duration = format_elapsed(TimeDelta::from_secs(count.duration_seconds.cast_signed()));
-    row![count.monitor, count.alerts, count.incidents, duration, count.last_started_at]
+    let name = format!("{}{}", count.monitor, if count.deleted { " (deleted)" } else { "" });
+    row![name, count.alerts, count.incidents, count.outages, duration, count.last_started_at]
 }

@@ -141,6 +141,10 @@ pub struct GroupReference {
     pub acknowledged_count: u32,
     /// Whether a notification about the group has been delivered.
     pub notified: bool,
+    /// When the group's first incident started.
+    pub started_at: Option<Timestamp>,
+    /// When the group's last incident ended. Null while any is unresolved.
+    pub ended_at: Option<Timestamp>,
 }
 
 /// An incident that belongs to a group.

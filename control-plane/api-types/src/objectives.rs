@@ -2,7 +2,7 @@
 
 use crate::{OpenEnum, Timestamp};
 use hyperverge_control_core::notification::Selector;
-use hyperverge_control_core::objective::{Budget, ObjectiveStatus};
+use hyperverge_control_core::objective::{Budget, ObjectiveStatus, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -72,6 +72,10 @@ pub struct ObjectiveState {
 pub struct ErrorBudget {
     #[cfg_attr(feature = "openapi", schema(value_type = ObjectiveStatus))]
     pub status: OpenEnum<ObjectiveStatus>,
+    /// Whether `achieved` is below the target. A monthly SLO is then still `met` while the rest of
+    /// the month can make up for it.
+    #[serde(default)]
+    pub below_target: bool,
     /// The fraction of time for which the SLO was met, from 0 to 1, rounded down. Null if there is
     /// no data.
     pub achieved: Option<f64>,
@@ -89,10 +93,11 @@ pub struct ErrorBudget {
 }
 
 impl ErrorBudget {
-    pub fn new(budget: &Budget, uncorrected_uptime: Option<f64>) -> Self {
+    pub fn new(budget: &Budget, target: Target, uncorrected_uptime: Option<f64>) -> Self {
         let time = budget.time;
         Self {
             status: budget.status().into(),
+            below_target: time.down.as_millis() as f64 > target.allowed_downtime(time.known_time()),
             achieved: time.uptime(),
             measured: uncorrected_uptime,
             left: budget.remaining_fraction(),
@@ -101,5 +106,16 @@ impl ErrorBudget {
             good_seconds: (time.up + time.degraded).as_secs_f64(),
             unknown_seconds: time.unknown.as_secs_f64(),
         }
+    }
+
+    /// Returns the status as reports and the CLI show it.
+    pub fn status_text(&self) -> String {
+        if self.status.is(ObjectiveStatus::Met) && self.below_target {
+            return "below target so far".to_owned();
+        }
+        if self.status.is(ObjectiveStatus::Unknown) && self.achieved.is_some() {
+            return "no data now".to_owned();
+        }
+        self.status.to_string()
     }
 }

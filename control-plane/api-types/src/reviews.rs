@@ -12,7 +12,8 @@ use uuid::Uuid;
 pub struct Expiration {
     /// `certificate` or `domain`.
     pub kind: String,
-    /// The host that the monitors check. A certificate can also belong to a redirect's destination.
+    /// The domain, or the host that presented the certificate. That host can be a redirect's
+    /// destination, or belong to a flow step.
     pub host: String,
     pub expires_at: Timestamp,
     /// The number of monitors that observe this certificate or domain.
@@ -26,13 +27,20 @@ pub struct Expiration {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AlertCount {
     pub monitor_id: Uuid,
-    /// The monitor's current name.
+    /// The monitor's latest name.
     pub monitor: String,
+    /// Whether the monitor has been deleted.
+    #[serde(default)]
+    pub deleted: bool,
     /// The number of incidents whose alert reached a channel. Each counts once, regardless of
     /// reminders and of how many channels received it.
     pub alerts: u64,
     /// The number of incidents, including those that were silenced or too minor for an alert.
     pub incidents: u64,
+    /// The number of outages that count against uptime, as in a report. An incident of a flapping
+    /// monitor can contain several.
+    #[serde(default)]
+    pub outages: u64,
     /// How long any of those incidents was ongoing within the period.
     pub duration_seconds: u64,
     /// When the latest incident started.
@@ -45,15 +53,17 @@ pub struct AlertCount {
 pub struct MonitorRevision {
     pub revision: i64,
     pub created_at: Timestamp,
-    /// Who saved the revision: an email address, or `token <name>`. Null if the revision only picked
-    /// up a named secret's new value, or if its audit log entry has expired.
+    /// Who saved the revision: an email address, or `token <name>`. For a named secret's new value, who
+    /// changed that secret. Null if the audit log entry has expired.
     pub actor: Option<String>,
     /// The fields that differ from the previous revision, each as `[before, after]`. A replaced
-    /// secret is listed as `secrets`, without its values. Empty for the oldest stored revision.
+    /// secret is listed as `secrets`, or a named secret as `secret.<name>`, without its values.
+    /// Empty for the oldest stored revision.
     #[cfg_attr(feature = "openapi", schema(value_type = Object, example = json!({"interval": ["1m", "30s"]})))]
     pub changes: Changes,
     /// The complete settings. To restore them, send this object to `PUT /monitors/{id}`. Old secrets
-    /// aren't stored, so `__redacted__` keeps the current value. Channels, regions and dependencies
+    /// aren't stored. If the monitor's secrets have changed since this revision, they appear as
+    /// `__redacted__outdated__`, which you must replace. Channels, regions and dependencies
     /// have their current names.
     #[cfg_attr(feature = "openapi", schema(value_type = MonitorSpec))]
     pub spec: Embedded<MonitorSpec>,

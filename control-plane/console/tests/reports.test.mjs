@@ -27,7 +27,7 @@ test("an objective is green only if it is met with all data and no incident", ()
     { monitors_without_data: 1 },
     { monitors_without_data: 2 },
     { incident: "id" },
-    { budget: { status: "met", achieved: 0.998999 } },
+    { budget: { status: "met", achieved: 0.998999, below_target: true } },
   ];
   for (const objective of [
     { state: null },

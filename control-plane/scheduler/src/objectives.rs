@@ -210,6 +210,7 @@ fn build_state(
                 .into(),
             ..ErrorBudget::new(
                 budget,
+                spec.target,
                 history.measured_timeline.time_spent(window.start..now).uptime(),
             )
         },

@@ -124,7 +124,7 @@ pub async fn list_page(
     tx.fetch_as(SQL, values, group_from_row).await
 }
 
-/// Incident counts for a group.
+/// Incident counts and times for a group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct GroupSize {
     pub members: u32,
@@ -134,6 +134,10 @@ pub struct GroupSize {
     pub acknowledged_count: u32,
     /// Number of unresolved incidents that have been reported to users as outages.
     pub outages: u32,
+    /// When the first incident started.
+    pub started_at: Option<Timestamp>,
+    /// When the last resolved incident ended.
+    pub ended_at: Option<Timestamp>,
 }
 
 /// Returns the incident counts of the given groups, keyed by group ID.
@@ -145,14 +149,15 @@ pub async fn load_sizes(
     let sql = crate::in_list_sql!(tx, "SELECT group_id, COUNT(*) AS members,
             COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS failing,
             COUNT(CASE WHEN state = 'acknowledged' THEN 1 END) AS acknowledged,
-            COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages
+            COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages,
+            MIN(started_at) AS started_at, MAX(COALESCE(recovered_at, resolved_at)) AS ended_at
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", " GROUP BY group_id");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     rows.iter()
         .map(|row| {
             let size = from_row!(row => GroupSize {
                 get: members, unresolved_count = "failing", acknowledged_count = "acknowledged",
-                    outages;
+                    outages, started_at, ended_at;
             });
             Ok((row.get("group_id")?, size))
         })

@@ -43,6 +43,18 @@ pub async fn index_missing(tx: &mut Tx, limit: i64) -> Result<(), StoreError> {
     Ok(())
 }
 
+/// Counts a host's enabled monitors.
+pub async fn count_enabled(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    host: &str,
+) -> Result<i64, StoreError> {
+    const SQL: &str =
+        "SELECT COUNT(*) AS n FROM monitors WHERE host = $2 AND organisation_id = $1 AND enabled";
+    let row = tx.fetch_optional(SQL, params![organisation_id, host]).await?;
+    row.map_or(Ok(0), |row| row.get("n"))
+}
+
 /// Returns how many scheduled checks a host receives per minute, from all regions together.
 ///
 /// Only [`MAX_HOST_MONITORS`] monitors are counted, so this is a lower bound for larger hosts.

@@ -9,15 +9,20 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp, teams};
 use axum::extract::State;
 use hyperverge_api_types::{AlertCount, Expiration};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::notification::{Selector, TEAM_LABEL};
+use hyperverge_control_core::report::ReportTotals;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
+use hyperverge_control_services::limits::HISTORY_BATCH_SIZE;
 use hyperverge_control_store::expirations::{self, MonitorExpiry};
 use hyperverge_control_store::incidents::counts;
-use hyperverge_control_store::monitor_search::{self, Filter};
-use hyperverge_control_store::{Tx, monitors};
+use hyperverge_control_store::{Tx, monitors, uptime_history};
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::monitor::MonitorSpec;
 use serde::Deserialize;
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::slice;
+use std::sync::Arc;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -59,33 +64,29 @@ async fn list_expirations(
     let kind = named::parse_choice("kind", query.kind.as_deref(), &kinds)?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let selection =
-        Selection::load(&mut tx, organisation, query.label.as_deref(), query.team.as_deref())
-            .await?;
+    let selection = Selection::parse(query.label.as_deref(), query.team.as_deref())?;
     let window_ms = query.within.unwrap_or(DEFAULT_EXPIRY_WINDOW).as_millis();
     let until = tx.now().await?.as_millis().saturating_add_unsigned(window_ms);
     let until = Timestamp::from_millis(until);
 
     let mut items = Vec::new();
-    if kind != Some(DOMAIN) {
-        let monitors = expirations::list_certificates(&mut tx, organisation, until).await?;
-        items.extend(group_by_host(CERTIFICATE, monitors, &selection));
-    }
-    if kind != Some(CERTIFICATE) {
-        let monitors = expirations::list_domains(&mut tx, organisation, until).await?;
-        items.extend(group_by_host(DOMAIN, monitors, &selection));
+    for listed_kind in [CERTIFICATE, DOMAIN] {
+        let mut monitors = match listed_kind {
+            _ if kind.is_some_and(|kind| kind != listed_kind) => continue,
+            DOMAIN => expirations::list_domains(&mut tx, organisation, until).await?,
+            _ => expirations::list_certificates(&mut tx, organisation, until).await?,
+        };
+        let ids = monitors.iter().map(|monitor| monitor.id).collect();
+        let specs = selection.load_specs(&mut tx, organisation, ids).await?;
+        monitors.retain(|monitor| specs.contains_key(&monitor.id));
+        items.extend(group_by_host(listed_kind, monitors));
     }
     items.sort_by_key(|item| item.expires_at);
     Paged::by_position(items, &page)
 }
 
 /// Combines the monitors that observe the same expiry on the same host.
-fn group_by_host(
-    kind: &str,
-    mut monitors: Vec<MonitorExpiry>,
-    selection: &Selection,
-) -> Vec<Expiration> {
-    monitors.retain(|monitor| selection.contains(monitor.id));
+fn group_by_host(kind: &str, mut monitors: Vec<MonitorExpiry>) -> Vec<Expiration> {
     monitors
         .sort_by(|a, b| (a.expires_at, &a.host, &a.name).cmp(&(b.expires_at, &b.host, &b.name)));
 
@@ -117,8 +118,9 @@ struct AlertCountsQuery {
     team: Option<String>,
 }
 
-/// Lists the monitors with incidents that started in a period, those with the most alerts first.
-/// Deleted monitors are omitted. Use `POST /backtests` to try other settings for a noisy monitor.
+/// Lists the monitors with incidents that started in a period, including deleted monitors. Monitors
+/// that alerted come first, ranked by their alerts or outages, whichever are more.
+/// Use `POST /backtests` to try other settings for a noisy monitor.
 #[utoipa::path(get, path = "/alert-counts", tag = "incidents", operation_id = "list_alert_counts",
     params(PageQuery, AlertCountsQuery), responses((status = 200, body = Page<AlertCount>)))]
 async fn list_alert_counts(
@@ -135,53 +137,74 @@ async fn list_alert_counts(
         return Err(Problem::invalid_field("since", "must be in the past, and before `until`"));
     }
 
-    let selection =
-        Selection::load(&mut tx, organisation, query.label.as_deref(), query.team.as_deref())
-            .await?;
-    let mut counts = counts::count_by_monitor(&mut tx, organisation, start..end).await?;
-    counts.retain(|count| selection.contains(count.monitor_id));
-    let ids = counts.iter().map(|count| count.monitor_id).collect();
-    let mut names = monitors::names_by_id(&mut tx, organisation, ids).await?;
+    let period = start..end;
+    let selection = Selection::parse(query.label.as_deref(), query.team.as_deref())?;
+    let counts = counts::count_by_monitor(&mut tx, organisation, period.clone()).await?;
 
-    counts.sort_by_key(|count| {
-        (Reverse((count.alerts, count.incidents, count.last_started_at)), count.monitor_id)
-    });
-    let items = counts.into_iter().filter_map(|count| {
-        Some(AlertCount {
-            monitor_id: count.monitor_id.as_uuid(),
-            monitor: names.remove(&count.monitor_id)?,
-            alerts: count.alerts.unsigned_abs(),
-            incidents: count.incidents.unsigned_abs(),
-            duration_seconds: (count.duration_ms.max(0) / 1_000).unsigned_abs(),
-            last_started_at: count.last_started_at.into(),
-        })
+    let mut items = Vec::new();
+    for batch in counts.chunks(HISTORY_BATCH_SIZE) {
+        let ids = batch.iter().map(|count| count.monitor_id).collect();
+        let specs = selection.load_specs(&mut tx, organisation, ids).await?;
+        let ids = Vec::from_iter(specs.keys().copied());
+        let existing = monitors::names_by_id(&mut tx, organisation, ids.clone()).await?;
+        let mut histories = uptime_history::load(&mut tx, organisation, &ids, &period).await?;
+        let mut incidents =
+            uptime_history::outage_incidents(&mut tx, organisation, &ids, &period).await?;
+
+        for count in batch {
+            let id = count.monitor_id;
+            let Some(spec) = specs.get(&id) else { continue };
+            let mut totals = ReportTotals::default();
+            totals.add_monitor(
+                &histories.remove(&id).unwrap_or_default(),
+                &incidents.remove(&id).unwrap_or_default(),
+                slice::from_ref(&period),
+            );
+            items.push(AlertCount {
+                monitor_id: id.as_uuid(),
+                monitor: spec.name.clone(),
+                deleted: !existing.contains_key(&id),
+                alerts: count.alerts.unsigned_abs(),
+                incidents: count.incidents.unsigned_abs(),
+                outages: totals.outage_count as u64,
+                duration_seconds: (count.duration_ms.max(0) / 1_000).unsigned_abs(),
+                last_started_at: count.last_started_at.into(),
+            });
+        }
+    }
+
+    // A flapping monitor has few alerts, because its outages share an incident.
+    items.sort_by_key(|item| {
+        let noise = (item.alerts > 0, item.alerts.max(item.outages), item.alerts, item.incidents);
+        (Reverse((noise, item.last_started_at)), item.monitor_id)
     });
     Paged::by_position(items, &page)
 }
 
-/// The monitors that match a request's filters, or `None` if it has no filters.
-struct Selection(Option<BTreeSet<MonitorId>>);
+/// A request's filters.
+struct Selection {
+    labels: Selector,
+    teams: Vec<String>,
+}
 
 impl Selection {
-    async fn load(
-        tx: &mut Tx,
-        organisation: OrganisationId,
-        label: Option<&str>,
-        team: Option<&str>,
-    ) -> Result<Self, Problem> {
-        let filter = Filter {
-            labels: parse_selector(label)?,
-            teams: teams::parse_filter(team)?,
-            ..Filter::default()
-        };
-        if filter.is_empty() {
-            return Ok(Self(None));
-        }
-        let matches = monitor_search::list_names(tx, organisation, &filter, "", usize::MAX).await?;
-        Ok(Self(Some(matches.into_iter().map(|(id, _)| id).collect())))
+    fn parse(label: Option<&str>, team: Option<&str>) -> Result<Self, Problem> {
+        Ok(Self { labels: parse_selector(label)?, teams: teams::parse_filter(team)? })
     }
 
-    fn contains(&self, id: MonitorId) -> bool {
-        self.0.as_ref().is_none_or(|ids| ids.contains(&id))
+    /// Returns the latest specifications of the monitors that match, including deleted monitors.
+    async fn load_specs(
+        &self,
+        tx: &mut Tx,
+        organisation: OrganisationId,
+        ids: Vec<MonitorId>,
+    ) -> Result<BTreeMap<MonitorId, Arc<MonitorSpec>>, Problem> {
+        let mut specs = monitors::latest_specs(tx, organisation, ids).await?;
+        specs.retain(|_, spec| {
+            let team = spec.labels.get(TEAM_LABEL);
+            self.labels.matches(&spec.labels)
+                && (self.teams.is_empty() || team.is_some_and(|team| self.teams.contains(team)))
+        });
+        Ok(specs)
     }
 }

@@ -9,15 +9,15 @@ import type {
   Incident,
 } from "../api/types";
 import {
-  primaryIncidentPath,
-  failingRegions,
   describeGroupNotificationState,
+  describeNotificationState,
+  failingRegions,
   groupTitle,
   incidentState,
-  describeNotificationState,
+  primaryIncidentPath,
   sharedCause,
 } from "../incidents/summary";
-import { splitTarget } from "../monitor-form/normalise";
+import { splitTarget } from "../monitors/target";
 import { plural } from "../time";
 import { abbreviateNames } from "../words";
 import { isOffline } from "./offline";
@@ -135,7 +135,7 @@ function groupToProblem(
       ),
       ...describeGroupNotificationState(group, isSuppressed),
     ],
-    since: earliestStartTime(incidents),
+    since: group.started_at,
     subjectIds,
     to: primaryIncidentPath(incident),
   };

@@ -5,22 +5,22 @@ import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { GroupReference, Incident } from "../api/types";
-import {
-  causeKey,
-  primaryIncidentPath,
-  describeGroupNotificationState,
-  groupTitle,
-  incidentBadge,
-  incidentState,
-  describeNotificationState,
-  sharedCause,
-} from "./summary";
 import { Glyph } from "../parts/glyph";
 import { Nothing } from "../parts/page";
-import { RegionLink } from "./region-link";
 import { href } from "../routes";
 import { clock, lasted, plural, stamp } from "../time";
 import { abbreviateNames, subjectName } from "../words";
+import { RegionLink } from "./region-link";
+import {
+  causeKey,
+  describeGroupNotificationState,
+  describeNotificationState,
+  groupTitle,
+  incidentBadge,
+  incidentState,
+  primaryIncidentPath,
+  sharedCause,
+} from "./summary";
 
 const MAX_MEMBERS_SHOWN = 100;
 const REFRESH_SECONDS = 10;
@@ -57,6 +57,8 @@ interface IncidentRowLayoutProps {
   heading: ComponentChildren;
   description: string;
   notes: string[];
+  /** When the incident, or the group that it stands for, started and ended. */
+  period: Pick<Incident, "started_at" | "resolved_at" | "recovered_at">;
   children: ComponentChildren;
 }
 
@@ -66,6 +68,7 @@ const IncidentRowLayout = ({
   heading,
   description,
   notes,
+  period,
   children,
 }: IncidentRowLayoutProps): JSX.Element => (
   <li class={incident.resolved_at ? undefined : `is-open ${incidentState(incident)}`}>
@@ -78,11 +81,11 @@ const IncidentRowLayout = ({
       </span>
       <small class="handling">{notes.join(" · ")}</small>
       <span class="number">
-        <b>{lasted(incident, now())}</b>
+        <b>{lasted(period, now())}</b>
         <small class="message">
-          {incident.resolved_at
-            ? `started ${clock(incident.started_at)}`
-            : `since ${stamp(incident.started_at, now())}`}
+          {period.resolved_at
+            ? `started ${clock(period.started_at)}`
+            : `since ${stamp(period.started_at, now())}`}
         </small>
       </span>
     </a>
@@ -105,6 +108,7 @@ function IncidentRow({ incident }: { incident: Incident }): JSX.Element {
       to={`/incidents/${id}`}
       heading={heading}
       description={summary}
+      period={incident}
       notes={describeNotificationState(incident, live.value?.items.get(subject.id)?.held_until)}
     >
       {subject.kind === "latency" && <RegionLink incident={incident} class="button small" />}
@@ -123,6 +127,7 @@ function GroupRow({ incident, group }: { incident: Incident; group: GroupReferen
       heading={<b>{groupTitle(group)}</b>}
       description={abbreviateNames([incident.subject.name], count)}
       notes={describeGroupNotificationState(group)}
+      period={{ started_at: group.started_at ?? incident.started_at, resolved_at: group.ended_at }}
     >
       <details class="members" onToggle={(event) => setExpanded(event.currentTarget.open)}>
         <summary>

@@ -1,11 +1,13 @@
 // One incident: its actions, what each region saw, its decisions, and its notifications.
 import type { JSX } from "preact";
+import { live } from "../api/board";
 import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
 import { incidentBadge, incidentState, isHeartbeatIncident } from "../incidents/summary";
 import { IncidentTimeline } from "../incidents/timeline";
 import { FlappingNotice } from "../incidents/flapping";
 import { IncidentHeadline } from "../incidents/headline";
+import { MonitorIncidentBanner } from "../incidents/monitor-banner";
 import { RegionTimeline } from "../incidents/region-timeline";
 import { IncidentNotes } from "../incidents/notes";
 import { OnCallPanel } from "../incidents/on-call";
@@ -43,6 +45,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
     <Page title={subjectName(incident.subject)} under={["Incidents", "/incidents"]}
       badge={<Badge state={incidentState(incident)}>{incidentBadge(incident)}</Badge>}
       actions={<Action act={postMortem}>Post-mortem</Action>}>
+      {incident.resolved_at && incident.subject.kind === "monitor" && live.value?.items.has(incident.subject.id) && <MonitorIncidentBanner id={incident.subject.id} />}
       <IncidentHeadline incident={incident} primaryIncident={data.group?.lead} />
       {isUpAgain && flapping}
       <OnCallPanel incident={incident} followUps={next} reload={reload} />

@@ -2,21 +2,25 @@
 import type { JSX } from "preact";
 import { live, titleOf } from "../api/board";
 import { useAll } from "../api/load";
+import { useComparison } from "../api/time-series";
 import type { MonitorComparison } from "../api/types";
-import { QUANTILES, type Quantile, gradeRegion, medianOfOtherRegions } from "../regions/grading";
-import { AgentTable } from "../regions/agent-table";
-import { RegionComparison, GradedMetric } from "../regions/comparison";
-import { DifferenceList, useDifferences } from "../regions/differences";
-import { LatencyGapLabel } from "../regions/gap-label";
+import { type TimeRange, toRangeQuery } from "../charts/time-range";
+import { formatSlowdownPeriod } from "../monitors/slowdowns";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
+import { AgentTable } from "../regions/agent-table";
+import { GradedMetric, RegionComparison } from "../regions/comparison";
+import { DifferenceList, useDifferences } from "../regions/differences";
+import { LatencyGapLabel } from "../regions/gap-label";
+import { gradeRegion, medianOfOtherRegions, QUANTILES, type Quantile } from "../regions/grading";
+import { listRegionGaps, RegionGaps } from "../regions/region-gaps";
 import { CurrentStatus } from "../regions/region-table";
-import { formatSlowdownPeriod } from "../monitors/slowdowns";
-import { type TimeRange, toRangeQuery } from "../charts/time-range";
 import { href, monitorHref } from "../routes";
 import { exactMillis, percent, plural } from "../time";
 
 const BREADCRUMB = ["Regions", "/regions"] as const;
+/** The most that the API compares in one request. */
+const MAX_COMPARED_MONITORS = 200;
 
 /** `name` can also be the region's ID, so that links survive a rename. */
 export function RegionPage({ name }: { name: string }): JSX.Element {
@@ -75,12 +79,16 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
     (item) => (item.enabled && item.seats[regionIndex]) || [],
   );
   const unknownCount = statuses.filter((regionStatus) => regionStatus.state === "unknown").length;
+  const comparison = useComparison("24h", { region, limit: MAX_COMPARED_MONITORS }).data;
+  const gaps = listRegionGaps(comparison?.items ?? [], region, differencesQuery.data?.items ?? []);
 
   // An empty problem list can also mean that the region reports no data. The region therefore
   // counts as healthy only if every monitor has data.
   const hasNoProblems =
     statuses.length > 0 &&
     unknownCount === 0 &&
+    comparison !== undefined &&
+    gaps.length === 0 &&
     !differencesQuery.error &&
     differencesQuery.data?.items.length === 0;
 
@@ -96,10 +104,15 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
       )}
       {hasNoProblems && (
         <div class="standing">
-          <p>No problems specific to this region.</p>
+          <p>
+            {comparison.next_cursor
+              ? "No failures or slowdowns specific to this region."
+              : "No problems specific to this region."}
+          </p>
         </div>
       )}
       <DifferenceList loaded={differencesQuery} isDetailed />
+      {gaps.length > 0 && <RegionGaps region={region} gaps={gaps} />}
     </>
   );
 }

@@ -27,7 +27,7 @@ export function DayStrip({ days, watchedSince, now, count, thin }: Props): JSX.E
   const known = new Map(days.map((day) => [Date.parse(day.day), day]));
   const first = watchedSince ? Date.parse(watchedSince) : Infinity;
   const today = Math.floor(now / DAY_MS) * DAY_MS;
-  const bad = days.filter((day) => day.down > 0).length;
+  const bad = days.filter((day) => day.down > 0 && Date.parse(day.day) > today - count * DAY_MS).length;
   const width = thin ? 10 : 8;
   const plain = { none: "", up: "" };
   const bars = Array.from({ length: count }, (_, place) => {

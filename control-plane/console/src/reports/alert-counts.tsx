@@ -56,25 +56,32 @@ export function AlertCountList(): JSX.Element {
 }
 
 function AlertCountRow({ count }: { count: AlertCount }): JSX.Element {
-  const { monitor_id: id, monitor: name } = count;
+  const { monitor_id: id, monitor: name, deleted, outages = 0 } = count;
   const monitor = live.value?.items.get(id);
 
   return (
     <li class="channel">
       <span class="grow">
-        <a href={monitorHref(id)}>
-          <b>{titleOf(id, name)}</b>
-        </a>
+        {deleted ? (
+          <>
+            <b>{name}</b> (deleted)
+          </>
+        ) : (
+          <a href={monitorHref(id)}>
+            <b>{titleOf(id, name)}</b>
+          </a>
+        )}
         <small class="message">
-          {plural(count.incidents, "incident")}, {span(count.duration_seconds * 1000)} in total.
-          Latest: {stamp(count.last_started_at, now())}.
+          {plural(outages, "outage")}. {plural(count.incidents, "incident")}, open for{" "}
+          {span(count.duration_seconds * 1000)} in total. Latest:{" "}
+          {stamp(count.last_started_at, now())}.
         </small>
       </span>
       <b>{plural(count.alerts, "alert")}</b>
       <a class="button small" href={href(`/incidents?monitor=${id}`)}>
         Incidents<span class="unseen"> of {name}</span>
       </a>
-      {monitor?.kind !== "heartbeat" && (
+      {!deleted && monitor?.kind !== "heartbeat" && (
         <a class="button small" href={href(`/monitors/${id}/what-if`)}>
           Backtest<span class="unseen"> {name}</span>
         </a>

@@ -12,7 +12,7 @@ export const compareByBudget = (a: Objective, b: Objective): number =>
   remainingBudget(a) - remainingBudget(b) || a.name.localeCompare(b.name);
 
 /** The badge is only green if the SLO is met and all of its monitors have data. */
-export function budgetBadge({ state, target }: Objective): [State, string] {
+export function budgetBadge({ state }: Objective): [State, string] {
   if (!state) return ["unknown", "Not calculated"];
   if (state.budget.status === "missed") return ["down", "Missed"];
   if (state.incident) return ["degraded", "High burn rate"];
@@ -22,9 +22,7 @@ export function budgetBadge({ state, target }: Objective): [State, string] {
   if (state.monitors_without_data === state.monitors) return ["unknown", "No recent data"];
 
   // A monthly SLO that is below target can still be met by the end of the month.
-  if (Math.round((state.budget.achieved ?? 0) * 1e6) < Math.round(target * 1e4)) {
-    return ["degraded", "Below target so far"];
-  }
+  if (state.budget.below_target) return ["degraded", "Below target so far"];
   return state.monitors_without_data > 0 ? ["unknown", "Met (incomplete data)"] : ["up", "Met"];
 }
 
@@ -61,7 +59,3 @@ export function describeBudget({ state, target, latency, window }: Objective): s
  */
 export const formatExactPercent = (ratio: ErrorBudget["achieved"]): string =>
   typeof ratio === "number" ? `${Number((ratio * 100).toFixed(4))}%` : "–";
-
-/** Parses `99.9`, `99,9` or `99.9 %`. Returns NaN if the text is invalid. */
-export const parseTargetPercent = (text: string): number =>
-  Number(text.replace(",", ".").replace(/%\s*$/, "").trim() || Number.NaN);

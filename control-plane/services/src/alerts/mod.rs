@@ -14,8 +14,8 @@ use hyperverge_control_core::paging::{
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::alerts::marks::{self, StoredReconcileRequest};
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, channels, groups, incidents, intents, monitors, objectives, presence,
-    record, suppressions, target_observations, teams,
+    StoreError, Tx, alerts, channels, groups, incidents, intents, monitor_hosts, monitors,
+    objectives, presence, record, suppressions, target_observations, teams,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -206,6 +206,11 @@ async fn load_group_context(
             .values()
             .map(|spec| (spec.name.clone(), MonitorRouting::from_spec(spec)))
             .collect();
+    }
+
+    for group in snapshot.groups.values().filter(|group| group.cause.kind == CauseKind::Host) {
+        let count = monitor_hosts::count_enabled(tx, organisation_id, &group.cause.value).await?;
+        snapshot.host_sizes.insert(group.id, usize::try_from(count).unwrap_or_default());
     }
 
     let monitor_ids: Vec<MonitorId> =

@@ -30,7 +30,7 @@ use builder::ReportBuilder;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types::{ErrorBudget, Timestamp as ApiTimestamp};
-use hyperverge_control_core::calendar::Calendar;
+use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::Selector;
@@ -40,7 +40,7 @@ use hyperverge_control_core::selection::{KnownMonitor, SelectedMonitor, Selectio
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::charts::MIN_SUMMARY_STEP;
 use hyperverge_control_store::objectives::StoredObjective;
-use hyperverge_control_store::{Store, StoreError, definitions, organisations, uptime_history};
+use hyperverge_control_store::{Store, StoreError, Tx, definitions, organisations, uptime_history};
 use hyperverge_protocol::problem::FieldProblem;
 use model::ReportObjective;
 use std::collections::BTreeMap;
@@ -54,6 +54,8 @@ static REPORT_PERMITS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_REPORTS);
 pub struct ReportRequest {
     /// The reporting period, which must be in the past.
     pub period: Range<Timestamp>,
+    /// Whether the period ends at the time of the request.
+    pub is_ongoing: bool,
     pub calendar: Calendar,
     pub monitors: Vec<String>,
     pub labels: Labels,
@@ -72,6 +74,7 @@ impl ReportRequest {
             schedule;
         Self {
             period,
+            is_ongoing: false,
             calendar,
             monitors,
             labels,
@@ -91,6 +94,15 @@ impl ReportRequest {
             .then_some(summarised_until)
     }
 
+    /// Returns the time that error budgets cover. A report on the current month so far allows the
+    /// whole month's downtime, as a monthly SLO does.
+    fn budget_window(&self) -> Range<Timestamp> {
+        let month = self.calendar.period(CalendarUnit::Month, self.period.start);
+        let is_month_so_far =
+            self.is_ongoing && month.start == self.period.start && month.contains(&self.period.end);
+        if is_month_so_far { month } else { self.period.clone() }
+    }
+
     pub fn selection(&self) -> Selection<'_> {
         Selection { monitors: &self.monitors, labels: &self.labels, selector: &self.selector }
     }
@@ -103,6 +115,19 @@ pub enum ReportError {
     Store(#[from] StoreError),
     #[error("{0}")]
     TooLarge(FieldProblem),
+}
+
+/// Returns the reason not to email a schedule's report for `period`, if it would be empty.
+pub async fn describe_empty_selection(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    schedule: &ScheduleSpec,
+    period: &Range<Timestamp>,
+) -> Result<Option<&'static str>, StoreError> {
+    const REASON: &str = "the report was not sent, because the schedule selects no monitors in \
+        that period; check its monitors and labels";
+    let monitors = uptime_history::load_known_monitors(tx, organisation, period.start).await?;
+    Ok(schedule.selection().select(&monitors, period).is_empty().then_some(REASON))
 }
 
 /// Generates a report.
@@ -144,7 +169,7 @@ pub fn build<'a>(
         let mut report = builder.finish(name, now);
         report.checks_until = checks_until.map(ApiTimestamp::from);
         report.objectives =
-            evaluate_objectives(store, organisation, &known_monitors, &members, period).await?;
+            evaluate_objectives(store, organisation, &known_monitors, &members, request).await?;
         if request.is_public {
             public::redact(&mut report);
         }
@@ -160,8 +185,10 @@ async fn evaluate_objectives(
     organisation: OrganisationId,
     known_monitors: &[KnownMonitor],
     report_members: &[SelectedMonitor<'_>],
-    period: &Range<Timestamp>,
+    request: &ReportRequest,
 ) -> Result<Vec<ReportObjective>, StoreError> {
+    let period = &request.period;
+    let window = request.budget_window();
     let members_by_id =
         BTreeMap::from_iter(report_members.iter().map(|member| (member.monitor.id, member)));
     let is_reported = |member: &SelectedMonitor<'_>| {
@@ -181,7 +208,7 @@ async fn evaluate_objectives(
         let history =
             objectives::load_history(store, organisation, &spec, &members, period, None).await?;
         let budget =
-            Budget::from_timeline(&history.corrected_timeline, spec.target, period, period.end);
+            Budget::from_timeline(&history.corrected_timeline, spec.target, &window, period.end);
         if budget.time.known_time() == TimeDelta::ZERO
             && !members.iter().any(|member| member.monitor.existed_before(period.end))
         {
@@ -196,6 +223,7 @@ async fn evaluate_objectives(
             count_maintenance: spec.count_maintenance,
             budget: ErrorBudget::new(
                 &budget,
+                spec.target,
                 history.measured_timeline.time_spent(period.clone()).uptime(),
             ),
             curve: budget.burn_down_curve(&history.corrected_timeline, period),

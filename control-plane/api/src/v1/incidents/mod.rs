@@ -80,6 +80,8 @@ async fn load_group_references(
             unresolved_count: size.unresolved_count,
             acknowledged_count: size.acknowledged_count,
             notified: notified_ids.contains(&group.id),
+            started_at: size.started_at.map(Into::into),
+            ended_at: size.ended_at.filter(|_| size.unresolved_count == 0).map(Into::into),
         }
     };
     Ok(groups.into_iter().map(|group| (group.id, to_reference(group))).collect())

@@ -81,8 +81,10 @@ impl ReportQuery {
         let (labels, selector) = parse_selector(self.label.as_deref())?.split();
         let calendar = Calendar::new(self.time_zone.as_deref());
         let names = self.monitor.iter().flat_map(|names| names.split(','));
+        let period = self.resolve_period(&calendar, now)?;
         let request = ReportRequest {
-            period: self.resolve_period(&calendar, now)?,
+            is_ongoing: period.end == now,
+            period,
             calendar,
             monitors: names.map(|name| to_slug(name.to_owned())).collect(),
             labels,

@@ -305,17 +305,27 @@ fn title_and_summary(
             .monitor(incident)
             .is_some_and(|monitor| implicates_regions(monitor, incident))
     });
-    let summary = cause.summary(count, verdict, is_region_implicated);
+    if failing_count == 0 {
+        return (cause.describe_members(count), cause.resolved_summary(count, verdict));
+    }
+
+    // In "5 of 14 monitors on the host", 14 must be all of the host's monitors, not just the
+    // group's members.
+    let host_size = snapshot.host_sizes.get(&group.id).filter(|_| failing_count < count);
+    let total = host_size.map_or(count, |size| count.max(*size));
+    let summary = cause.summary(total, verdict, is_region_implicated);
     // The headline lists failing dependants too, so the title must count them.
     let title = match incidents.iter().filter(still_failing).count() - failing_count {
-        0 => cause.describe_members(count),
+        0 => cause.describe_members(total),
         dependants => {
-            format!("{} and {}", cause.describe_members(count), format_dependants(dependants))
+            format!("{} and {}", cause.describe_members(total), format_dependants(dependants))
         }
     };
-    match failing_count {
-        0 => (cause.describe_members(count), cause.resolved_summary(count, verdict)),
-        _ if failing_count == count => (title, summary),
-        _ => (format!("{failing_count} of {title}"), format!("{failing_count} of {summary}")),
+    if failing_count == total {
+        return (title, summary);
     }
+    let noun = if cause.kind == CauseKind::Host { " monitors" } else { " affected monitors" };
+    let as_share =
+        |text: &str| format!("{failing_count} of {}", text.replacen(" monitors", noun, 1));
+    (as_share(&title), as_share(&summary))
 }

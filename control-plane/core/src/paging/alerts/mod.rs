@@ -73,6 +73,8 @@ pub struct AlertSnapshot {
     pub reached_recipients: BTreeMap<AlertKey, BTreeSet<String>>,
     /// The monitors that are the cause of a group, keyed by name.
     pub parent_monitors: BTreeMap<String, MonitorRouting>,
+    /// The number of enabled monitors on each host that is the cause of a group, keyed by group ID.
+    pub host_sizes: BTreeMap<GroupId, usize>,
     /// The latest outages of the monitors in [`Self::recovered_monitors_without_data`].
     pub last_outages: BTreeMap<MonitorId, LastOutage>,
     /// The team editors who acknowledged an incident. Only needed if there are later members.

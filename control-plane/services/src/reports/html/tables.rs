@@ -7,6 +7,7 @@ use crate::reports::text::{
     NO_VALUE, format_coverage, format_duration, format_failing_time, format_latency,
     format_percent, format_target, format_time_spent,
 };
+use hyperverge_control_core::objective::ObjectiveStatus;
 use maud::{Html, html};
 
 const STATS_HEADINGS: [&str; 10] = [
@@ -27,10 +28,12 @@ pub(super) fn render_objectives(report: &Report) -> Html {
         ["SLO", "Result", "Achieved", "Budget used", "Error budget", "Budget left", "Trend"];
     render_table("SLOs", &headings, &report.objectives, |row| {
         let budget = &row.budget;
+        let is_at_risk = budget.below_target && budget.status.is(ObjectiveStatus::Met);
+        let class = if is_at_risk { "unknown".to_owned() } else { budget.status.to_string() };
         html! {
             th scope="row" { (row.title.as_ref().unwrap_or(&row.name)) small { (format_target(row)) } }
             td {
-                span class={ "result " (budget.status) } { (budget.status) }
+                span class={ "result " (class) } { (budget.status_text()) }
                 @if let Some(coverage) = format_coverage(report, row) { small { (coverage) } }
             }
             td { (corrected_percent(budget.achieved, budget.measured)) }
