@@ -10,13 +10,13 @@
 //! | 5 | Rejected by the control plane |
 //! | 6 | The control plane is unreachable, failing or busy |
 //! | 7 | There are pending changes (`diff`, `apply --dry-run`) |
-//! | 8 | A target is not up (`check`, `monitors check`, `test`), a receiver rejected the message (`channels test`, `smtp test`), or `readiness` found a problem |
+//! | 8 | A target is not up (`check`, `monitors check`, `test`), a receiver rejected the message (`channels test`, `smtp test`, `failed-notifications resend`, `report-schedules send`), or `readiness` found a problem |
 
 use crate::client::ClientError;
 use crate::commands::{
     AgentsCommand, AuditLogCommand, ChannelsCommand, DeadLettersCommand, DeliveriesCommand,
-    OrganisationCommand, PeopleCommand, RegionsCommand, RoutesCommand, SecretsCommand,
-    StatusPagesCommand, TokensCommand,
+    MaintenanceCommand, OrganisationCommand, PeopleCommand, RegionsCommand, RoutesCommand,
+    SecretsCommand, StatusPagesCommand, TokensCommand,
 };
 use crate::resource::StandardVerbs;
 use crate::session::Output;
@@ -28,7 +28,7 @@ use crate::{
 use anyhow::Context as _;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use futures_util::future::LocalBoxFuture;
-use hyperverge_api_types::{MaintenanceWindow, Objective, Silence, StatusPost};
+use hyperverge_api_types::{Objective, Silence, StatusPost};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -102,7 +102,7 @@ enum Command {
     Silences(StandardVerbs<Silence>),
     /// Schedule maintenance windows, which suppress alerts.
     #[command(subcommand)]
-    Maintenance(StandardVerbs<MaintenanceWindow>),
+    Maintenance(MaintenanceCommand),
     /// Manage status pages and their subscribers.
     #[command(subcommand, alias = "status-page")]
     StatusPages(StatusPagesCommand),
@@ -291,7 +291,7 @@ impl Command {
                 Self::Monitors(command) => return monitors::run(command).await,
                 Self::Slos(command) => command.run().await,
                 Self::Report(options) => options.run().await,
-                Self::ReportSchedules(command) => command.run().await,
+                Self::ReportSchedules(command) => return command.run().await,
                 Self::Corrections(command) => command.run().await,
                 Self::Backtest(options) => backtest::run(options).await,
                 Self::Agents(command) => return command.run().await,
@@ -303,7 +303,7 @@ impl Command {
                 Self::Maintenance(command) => command.run().await,
                 Self::Deliveries(command) => command.run().await,
                 Self::StatusPosts(command) => command.run().await,
-                Self::FailedNotifications(command) => command.run().await,
+                Self::FailedNotifications(command) => return command.run().await,
                 Self::StatusPages(command) => command.run().await,
                 Self::Organisation(command) => command.run().await,
                 Self::Smtp(command) => return command.run().await,

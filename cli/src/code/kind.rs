@@ -4,7 +4,7 @@ use serde_json::Value;
 use strum::{IntoStaticStr, VariantArray};
 
 /// Fields that only the control plane sets.
-const READ_ONLY_FIELDS: [&str; 20] = [
+const READ_ONLY_FIELDS: [&str; 22] = [
     "id",
     "revision",
     "created_at",
@@ -18,6 +18,8 @@ const READ_ONLY_FIELDS: [&str; 20] = [
     "public_key",
     "unknown_monitors",
     "next_starts_at",
+    "next_ends_at",
+    "subscribers",
     "uses",
     "used_by",
     "value_changed_at",

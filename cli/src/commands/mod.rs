@@ -51,4 +51,5 @@ pub(crate) use routes::RoutesCommand;
 pub(crate) use secrets::SecretsCommand;
 pub(crate) use smtp::SmtpCommand;
 pub(crate) use status_pages::StatusPagesCommand;
+pub(crate) use suppressions::MaintenanceCommand;
 pub(crate) use tokens::TokensCommand;

@@ -23,7 +23,7 @@ impl Resource for StatusPage {
     const PATH: &str = "status-pages";
     const TYPE_NAME: &str = "status page";
     const LIST_COMMAND: &str = "status-pages list";
-    const COLUMNS: &[&str] = &["NAME", "TITLE", "PUBLISHED", "LOST MONITORS"];
+    const COLUMNS: &[&str] = &["NAME", "TITLE", "PUBLISHED", "SUBSCRIBERS", "LOST MONITORS"];
     const DEFINITION: Definition = Definition {
         verbs: &[
             (Verb::List, "List status pages"),
@@ -41,7 +41,8 @@ impl Resource for StatusPage {
     crate::resource::identified_by!(id, name);
 
     fn row(&self) -> Vec<String> {
-        row![self.name, self.title, self.published, self.unknown_monitors.join(",")]
+        let subscribers = self.subscribers.map_or(0, |counts| counts.total);
+        row![self.name, self.title, self.published, subscribers, self.unknown_monitors.join(",")]
     }
 
     async fn prepare_create(_client: &Client, body: &mut Value) -> Result<()> {
@@ -84,11 +85,12 @@ impl Resource for StatusSubscriber {
     const PATH: &str = "status-subscribers";
     const TYPE_NAME: &str = "subscriber";
     const LIST_COMMAND: &str = "status-pages subscribers";
-    const COLUMNS: &[&str] = &["PAGE", "KIND", "ADDRESS", "SINCE"];
+    const COLUMNS: &[&str] = &["PAGE", "KIND", "ADDRESS", "SINCE", "LAST ERROR"];
     crate::resource::identified_by!(id, address);
 
     fn row(&self) -> Vec<String> {
-        row![self.page, self.kind, self.address, self.created_at]
+        let error = self.last_error.as_deref().unwrap_or_default();
+        row![self.page, self.kind, self.address, self.created_at, error]
     }
 }
 

@@ -56,7 +56,7 @@ impl Resource for StatusPost {
     const PATH: &str = "status-posts";
     const TYPE_NAME: &str = "post";
     const LIST_COMMAND: &str = "status-posts list";
-    const COLUMNS: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS"];
+    const COLUMNS: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS", "QUEUED"];
     const DEFINITION: Definition = Definition {
         verbs: &[
             (Verb::List, "List the posts on all status pages"),
@@ -79,7 +79,14 @@ impl Resource for StatusPost {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.id, self.page, self.kind, self.title, self.starts_at]
+        row![
+            self.id,
+            self.page,
+            self.kind,
+            self.title,
+            self.starts_at,
+            self.queued_notifications.unwrap_or(0)
+        ]
     }
 
     async fn prepare_create(_client: &Client, body: &mut Value) -> Result<()> {

@@ -3,12 +3,17 @@
 use crate::client::Client;
 use crate::commands::flags::{END, LABEL_SELECTOR, NAME, SOURCE_FILTER, START};
 use crate::print::{self, row};
-use crate::resource::{Definition, Flag, Resource, UpdateMethod, Verb, parse};
+use crate::resource::{
+    Definition, Flag, Resource, ResourceArg, StandardVerbs, UpdateMethod, Verb, parse, run_action,
+};
 use crate::session::find_monitor_id;
 use crate::syntax::UsageError;
 use crate::{clock, fields, teams, times};
 use anyhow::{Result, bail};
-use hyperverge_api_types::{MaintenanceWindow, Silence, Suppression, SuppressionState, Timestamp};
+use hyperverge_api_types::{
+    MaintenanceWindow, Matchers, Repeats, Silence, Suppression, SuppressionState, Timestamp,
+};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 const ACTIVE_FILTER: Flag = Flag::switch("active", true, "Only list active entries");
@@ -62,7 +67,7 @@ impl Resource for Silence {
     const PATH: &str = "silences";
     const TYPE_NAME: &str = "silence";
     const LIST_COMMAND: &str = "silences list";
-    const COLUMNS: &[&str] = &["ID", "COMMENT", "STATE", "ENDS"];
+    const COLUMNS: &[&str] = &["ID", "COMMENT", "STATE", "ENDS", "MONITORS"];
     const DEFINITION: Definition = Definition {
         verbs: &[
             (Verb::List, "List active, scheduled and expired silences"),
@@ -85,7 +90,13 @@ impl Resource for Silence {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.shared.id, self.comment, self.shared.state, self.shared.ends_at]
+        row![
+            self.shared.id,
+            self.comment,
+            self.shared.state,
+            self.shared.ends_at,
+            describe_monitors(&self.shared)
+        ]
     }
 
     async fn prepare_create(client: &Client, body: &mut Value) -> Result<()> {
@@ -107,7 +118,7 @@ impl Resource for MaintenanceWindow {
     const PATH: &str = "maintenance-windows";
     const TYPE_NAME: &str = "maintenance window";
     const LIST_COMMAND: &str = "maintenance list";
-    const COLUMNS: &[&str] = &["ID", "NAME", "STATE", "STARTS", "ENDS"];
+    const COLUMNS: &[&str] = &["ID", "NAME", "STATE", "STARTS", "ENDS", "REPEATS", "MONITORS"];
     const DEFINITION: Definition = Definition {
         verbs: &[
             (Verb::List, "List active, scheduled and past maintenance windows"),
@@ -117,11 +128,14 @@ impl Resource for MaintenanceWindow {
                 "Schedule a maintenance window. It starts now unless you specify --from",
             ),
             (Verb::Edit, "Edit a maintenance window"),
-            (Verb::Delete, "End or cancel a maintenance window"),
+            (Verb::Delete, "End or cancel a maintenance window, including all future occurrences"),
         ],
         verb_aliases: &[(Verb::Delete, "end"), (Verb::Delete, "cancel")],
         filters: &[ACTIVE_FILTER, teams::FILTER, SOURCE_FILTER],
         flags: &[&[MATCH_MONITORS, MATCH_LABELS, START], END_FLAGS, MAINTENANCE_FLAGS, &[TEAM]],
+        deletion_warning: Some(
+            "this also cancels any future occurrences, which `maintenance end-occurrence` keeps",
+        ),
         update: UpdateMethod::Put,
         positionals: &["name", "monitor"],
         deleted_message: "ended",
@@ -134,13 +148,17 @@ impl Resource for MaintenanceWindow {
     }
 
     fn row(&self) -> Vec<String> {
-        row![
-            self.shared.id,
-            self.name,
-            self.shared.state,
-            self.shared.starts_at,
-            self.shared.ends_at
-        ]
+        let Suppression { id, state, starts_at, ends_at, .. } = &self.shared;
+        let starts_at = self.next_starts_at.unwrap_or(*starts_at);
+        let ends_at = self.next_ends_at.unwrap_or(*ends_at);
+        let repeats = match Repeats::deserialize(json!(self.repeats)) {
+            _ if self.repeats.is_none() => "no".to_owned(),
+            Ok(Repeats { until: Some(until), .. }) => {
+                format!("until {}", times::display_stable(until))
+            }
+            _ => "yes".to_owned(),
+        };
+        row![id, self.name, state, starts_at, ends_at, repeats, describe_monitors(&self.shared)]
     }
 
     async fn prepare_create(client: &Client, body: &mut Value) -> Result<()> {
@@ -158,6 +176,36 @@ impl Resource for MaintenanceWindow {
     fn print_saved(&self, _action: &str) {
         print_saved(&self.shared);
     }
+}
+
+/// Commands for maintenance windows.
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum MaintenanceCommand {
+    #[command(flatten)]
+    Standard(StandardVerbs<MaintenanceWindow>),
+    /// End the maintenance that is in progress, and keep the window's future occurrences.
+    EndOccurrence(ResourceArg),
+}
+
+impl MaintenanceCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        match self {
+            Self::Standard(verb) => verb.run().await,
+            Self::EndOccurrence(window) => {
+                run_action::<MaintenanceWindow>(&window, Some("end-occurrence"), "occurrence ended")
+                    .await
+            }
+        }
+    }
+}
+
+/// Lists the monitor names, followed by the label selector that they must also match.
+fn describe_monitors(suppression: &Suppression) -> String {
+    let matchers = Matchers::deserialize(json!(suppression.matchers)).unwrap_or_default();
+    let names = matchers.monitors.join(",");
+    let selector = matchers.selector.and(&matchers.labels).to_string();
+    let separator = if names.is_empty() || selector.is_empty() { "" } else { " with " };
+    format!("{names}{separator}{selector}")
 }
 
 /// Treats `create shop --for 1h` as `--monitor shop`, if a monitor has that name.

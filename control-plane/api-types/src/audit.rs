@@ -16,7 +16,7 @@ use hyperverge_control_core::secrets::{MARKER, redact};
 use serde_json::{Value, json};
 
 auditable!(Correction { span, monitors, labels, selector, monitor_count, created_by, created_at });
-auditable!(MaintenanceWindow { name, shared, repeats, next_starts_at });
+auditable!(MaintenanceWindow { name, shared, repeats, next_starts_at, next_ends_at });
 auditable! {
     Objective {
         id, name, title, monitors, labels, selector, target, latency, window, time_zone, count_maintenance,
@@ -38,7 +38,7 @@ auditable!(Silence { comment, incident_id, shared });
 auditable! {
     StatusPost {
         id, page, kind, title, parts, starts_at, ends_at, incident_id, from_window, updates,
-        revision, created_at, updated_at,
+        queued_notifications, revision, created_at, updated_at,
     }
 }
 
@@ -201,6 +201,7 @@ impl Auditable for StatusPage {
             response_times: _,
             maintenance: _,
             unknown_monitors: _,
+            subscribers: _,
             revision: _,
             created_at: _,
             updated_at: _,

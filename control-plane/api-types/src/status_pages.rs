@@ -5,7 +5,7 @@ use crate::inputs;
 use crate::{Embedded, OpenEnum, Timestamp};
 use hyperverge_control_core::status_page::{
     Component, ComponentGroup, ComponentStateOverride, MaintenanceNotice, PageLink, PublicRegion,
-    SubscriberKind,
+    SubscriberCounts, SubscriberKind,
 };
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::Cidr;
@@ -52,6 +52,9 @@ pub struct StatusPage {
     pub outage_delay: Option<Span>,
     /// The names of missing monitors. Components that use one of these monitors show no data.
     pub unknown_monitors: Vec<String>,
+    /// Omitted if the page has no subscribers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subscribers: Option<SubscriberCounts>,
     /// Incremented on every update.
     pub revision: i64,
     pub created_at: Timestamp,
@@ -138,5 +141,8 @@ pub struct StatusSubscriber {
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub kind: OpenEnum<SubscriberKind>,
     pub address: String,
+    /// Why the latest notification could not be delivered. Omitted if it was delivered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_error: Option<String>,
     pub created_at: Timestamp,
 }

@@ -30,6 +30,10 @@ pub struct StatusPost {
     pub from_window: bool,
     /// The post's updates, oldest first.
     pub updates: Vec<StatusUpdate>,
+    /// The number of notifications about this post that are waiting to be sent to subscribers, or to
+    /// be retried. Omitted if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queued_notifications: Option<i64>,
     /// Incremented on every change.
     pub revision: i64,
     pub created_at: Timestamp,
@@ -76,7 +80,8 @@ pub struct NewStatusPost {
     /// components that include its monitor.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incident_id: Option<Uuid>,
-    /// When the incident or maintenance starts. Defaults to now.
+    /// When the incident or maintenance starts. Defaults to now. Only maintenance can start in the
+    /// future.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Timestamp>,
     /// When the maintenance ends. Required only for scheduled maintenance.
@@ -92,7 +97,7 @@ pub struct NewStatusPost {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewStatusUpdate {
-    /// The time of the update. Defaults to now.
+    /// The time of the update, which must not be in the future. Defaults to now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at: Option<Timestamp>,
     /// For an incident: `looking` (investigating), `found` (identified), `watching` (monitoring) or

@@ -71,6 +71,10 @@ pub struct MaintenanceWindow {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub next_starts_at: Option<Timestamp>,
+    /// For a recurring window, the end of the current or next occurrence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub next_ends_at: Option<Timestamp>,
 }
 
 /// A request to create a maintenance window.
@@ -175,7 +179,8 @@ pub struct Repeats {
 impl From<Repeats> for repeat::Recurrence {
     fn from(Repeats { on: weekdays, monthly, time_zone, until }: Repeats) -> Self {
         let time_zone = time_zone.trim().to_owned();
-        Self { weekdays, monthly, time_zone, until: until.map_or(NEVER, Into::into) }
+        let until = until.map_or(NEVER, Into::into);
+        Self { weekdays, monthly, time_zone, until, early_ends: Vec::new() }
     }
 }
 

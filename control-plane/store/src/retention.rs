@@ -76,6 +76,13 @@ pub const RULES: &[&RetentionRule] = &[
             (SELECT organisation_id, objective_id FROM objective_states WHERE calculated_at < $1 LIMIT $2)",
     },
     &RetentionRule {
+        name: "status_unsubscribes",
+        // Longer than a confirmation link is valid.
+        period: RetentionPeriod::Days(2),
+        sql: "DELETE FROM status_unsubscribes WHERE (organisation_id, address_hash) IN
+            (SELECT organisation_id, address_hash FROM status_unsubscribes WHERE removed_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
         name: "report_mails",
         period: RetentionPeriod::Days(90),
         sql: "DELETE FROM report_mails WHERE (organisation_id, schedule_id, id) IN

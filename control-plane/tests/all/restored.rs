@@ -149,7 +149,7 @@ async fn restore_lists_pending_status_updates_and_reports_without_sending_them()
             VALUES ($1, $1, 'store', '', TRUE, '[]', 1, 1, 1)",
         "INSERT INTO status_posts (organisation_id, id, page_id, kind, title, parts, starts_at, updates, revision, created_at, updated_at)
             VALUES ($1, $1, $1, 'incident', 'Cards fail', '[]', 1, '[]', 1, 1, 1)",
-        "INSERT INTO status_subscribers VALUES ($1, $1, $1, 'webhook', 'a', 1, NULL, FALSE)",
+        "INSERT INTO status_subscribers VALUES ($1, $1, $1, 'webhook', 'a', 1, NULL, FALSE, NULL)",
         "INSERT INTO status_letters (organisation_id, subscriber_id, post_id, page_id, kind, said_at, attempts, next_at)
             VALUES ($1, $1, $1, $1, 'webhook', 1, 0, 1)",
         r#"INSERT INTO report_schedules (organisation_id, id, name, spec, revision, created_at, updated_at, due_at)

@@ -191,6 +191,8 @@ fn report_cases() -> Vec<RouteCase> {
     use Role::{Editor, Viewer};
     vec![
         case(Method::GET, "/api/v1/reports", Viewer, no_body, 200),
+        // The fixture's window hasn't started.
+        case(Method::POST, "/api/v1/maintenance-windows/{id}/end-occurrence", Editor, no_body, 409),
         // The fixture's route has no rotation.
         case(
             Method::POST,

@@ -34,6 +34,10 @@ const LIVE_ENDPOINTS: [&str; 9] = [
     "region-differences",
 ];
 
+/// This endpoint connects to the public URL, which in a recorded installation isn't a test's own
+/// server. Only [`find_readiness_differences`] requests it.
+pub const READINESS_PATH: &str = "readiness";
+
 /// Prefix of the endpoints used for browser redirects during SSO.
 const OIDC_PREFIX: &str = "auth/oidc/";
 
@@ -52,7 +56,7 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
     let mut responses = Map::new();
     for (path, _) in get_endpoints {
         let Some(path) = path.strip_prefix(API_PREFIX) else { continue };
-        if path.starts_with(OIDC_PREFIX) {
+        if path.starts_with(OIDC_PREFIX) || path == READINESS_PATH {
             continue;
         }
         if matches!(path, "history" | "board/checks") {
@@ -120,9 +124,8 @@ pub async fn find_differences(
     recorded: &Map<String, Value>,
 ) -> Result<Vec<String>> {
     let mut differences = Vec::new();
-    let has_dead_channel = has_dead_channel(recorded);
     let is_comparable = |path: &str| {
-        path != OPENAPI_PATH
+        ![OPENAPI_PATH, READINESS_PATH].contains(&path)
             && !LIVE_ENDPOINTS.contains(&path.split_once('?').map_or(path, |(path, _)| path))
     };
     for (path, recorded) in recorded.iter().filter(|(path, _)| is_comparable(path)) {
@@ -130,17 +133,6 @@ pub async fn find_differences(
             Ok(response) if path.starts_with("audit-log") => {
                 let expected = comparable_audit_log(recorded)?;
                 compare(path, &[], &expected, &comparable_audit_log(&response)?, &mut differences);
-            }
-            Ok(response) if path == "readiness" => {
-                let mut expected = key_items_by_id(recorded)?;
-                // The recorded agents are older than the upgraded control plane.
-                if let Some(item) = expected["items"].get_mut("agent_versions") {
-                    *item = json!({ "id": item["id"], "ready": false });
-                }
-                if has_dead_channel {
-                    expect_unready_channel_item(&mut expected);
-                }
-                compare(path, &[], &expected, &key_items_by_id(&response)?, &mut differences);
             }
             Ok(response) if path.starts_with("agents") => {
                 let expected = with_rejection_reasons(recorded.clone());
@@ -198,6 +190,30 @@ fn has_dead_channel(recorded: &Map<String, Value>) -> bool {
     channels.is_some_and(|channels| channels.iter().any(is_dead))
 }
 
+/// Compares the readiness list, except for HTTPS. The control plane's public URL must be its own
+/// loopback address.
+pub async fn find_readiness_differences(
+    client: &Client,
+    recorded: &Map<String, Value>,
+) -> Result<Vec<String>> {
+    let mut expected = key_items_by_id(&recorded[READINESS_PATH])?;
+    // The recorded agents are older than the upgraded control plane.
+    if let Some(item) = expected["items"].get_mut("agent_versions") {
+        *item = json!({ "id": item["id"], "ready": false });
+    }
+    expected["items"]["https"] = json!({ "id": "https" });
+    // Backups are now on by default, and the first one may finish at any moment.
+    expected["items"]["backup"] = json!({ "id": "backup" });
+    if has_dead_channel(recorded) {
+        expect_unready_channel_item(&mut expected);
+    }
+
+    let actual = key_items_by_id(&fetch(client, READINESS_PATH).await?)?;
+    let mut differences = Vec::new();
+    compare(READINESS_PATH, &[], &expected, &actual, &mut differences);
+    Ok(differences)
+}
+
 /// Corrects a readiness list from version 0.5.0, which only required one tested default channel.
 fn expect_unready_channel_item(readiness: &mut Value) {
     let item = &readiness["items"]["channel"];
@@ -246,7 +262,9 @@ fn volatile_fields(path: &str) -> &'static [&'static str] {
         // Agents become outdated when the control plane is upgraded.
         _ if path.starts_with("agents") => &["outdated"],
         // A repeating window starts and ends as time passes.
-        _ if path.starts_with("maintenance-windows") => &["next_starts_at", "state"],
+        _ if path.starts_with("maintenance-windows") => {
+            &["next_starts_at", "next_ends_at", "state"]
+        }
         _ if path.starts_with("objectives") => &["state"],
         _ if path.starts_with("people") => &["seen_at"],
         _ if path.starts_with("report-schedules") => &["next_at"],

@@ -4,17 +4,17 @@
 use super::incident_link::{ActionForm, MAX_NAME_CHARS, ResolvedLink};
 use crate::{Api, Problem, limits};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::TimeDelta;
+use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
-use hyperverge_control_store::{audit, incidents, params};
+use hyperverge_control_store::{Record, StoreError, Tx, audit, incidents, params};
 use std::collections::BTreeSet;
-
-const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
 /// The result of silencing monitors through a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SilenceOutcome {
-    Created,
+    Saved,
     /// The organisation already has the maximum number of silences.
     LimitReached,
 }
@@ -60,49 +60,79 @@ pub(super) async fn acknowledge_as(
     Ok(tx.commit().await?)
 }
 
+/// Returns the active silences that were created with the channel's links and list one of `incidents`.
+pub(super) async fn list_own_silences(
+    tx: &mut Tx,
+    caller: &Caller,
+    incidents: &[Incident],
+) -> Result<Vec<StoredSuppression>, StoreError> {
+    let is_active = params![true, tx.now().await?];
+    let mut silences =
+        SILENCES.list(tx, caller.organisation, None, limits::MAX_SILENCES, is_active).await?;
+    silences.retain(|silence| {
+        let monitors = &silence.suppression.matchers.monitors;
+        silence.created_by == caller.actor
+            && incidents.iter().any(|incident| monitors.contains(&incident.subject_name))
+    });
+    Ok(silences)
+}
+
+/// Silences the link's monitors for `duration` from now, or unsilences them if it is zero. This
+/// replaces the channel's earlier silences for those monitors, so that a link never stacks silences.
 pub(super) async fn silence(
     api: &Api,
     link: &ResolvedLink,
     form: &ActionForm,
-    hours: u32,
+    duration: TimeDelta,
 ) -> Result<SilenceOutcome, Problem> {
-    let actor = describe_actor(link, form);
     let ResolvedLink { caller, incident, open_incidents, .. } = link;
-    let mut tx = api.shared.store.begin().await?;
-    let now = tx.now().await?;
-    if SILENCES.count(&mut tx, caller.organisation, params![now]).await? >= limits::MAX_SILENCES {
-        return Ok(SilenceOutcome::LimitReached);
-    }
-
     // An open incident always has its monitor's current name.
     let names: BTreeSet<String> =
         open_incidents.iter().map(|incident| incident.subject_name.clone()).collect();
-    let monitors = Vec::from_iter(names);
-    let suppression = Suppression {
-        id: hyperverge_control_base::clock::new_id(),
-        kind: SuppressionKind::Silence,
-        text: format!("{}, silenced by {actor}", incident.summary),
-        matchers: Matchers { monitors, ..Matchers::default() },
-        incident_id: None,
-        starts_at: now,
-        ends_at: now.saturating_add(i64::from(hours) * HOUR),
-    };
-    let id = suppression.id;
-    let created_by = caller.actor;
-    let row = StoredSuppression {
-        suppression,
-        recurrence: None,
-        name_changes: Default::default(),
-        updated_at: None,
-        revision: 1,
-        created_by,
-        created_at: now,
-    };
+    let matchers = Matchers { monitors: Vec::from_iter(names), ..Matchers::default() };
 
-    SILENCES.insert(&mut tx, caller.organisation, &row).await?;
-    audit::record_action(&mut tx, caller, "created", ("silence", id, &incident.subject_name))
-        .await?;
+    let mut tx = api.shared.store.begin().await?;
+    let mut silences = list_own_silences(&mut tx, caller, open_incidents).await?;
+    let now = tx.now().await?;
+    let mut needs_new_silence = duration > TimeDelta::ZERO;
+    for row in &mut silences {
+        let listed = &row.suppression.matchers.monitors;
+        needs_new_silence &= !matchers.monitors.iter().all(|name| listed.contains(name));
+        row.expire(now + duration);
+        row.bump_revision(now);
+        SILENCES.update(&mut tx, caller.organisation, row).await?;
+        let action = if duration > TimeDelta::ZERO { "changed" } else { "deleted" };
+        let target = ("silence", row.id(), incident.subject_name.as_str());
+        audit::record_action(&mut tx, caller, action, target).await?;
+    }
+
+    if needs_new_silence {
+        if SILENCES.count(&mut tx, caller.organisation, params![now]).await? >= limits::MAX_SILENCES
+        {
+            return Ok(SilenceOutcome::LimitReached);
+        }
+        let row = StoredSuppression {
+            suppression: Suppression {
+                id: hyperverge_control_base::clock::new_id(),
+                kind: SuppressionKind::Silence,
+                text: format!("{}, silenced by {}", incident.summary, describe_actor(link, form)),
+                matchers,
+                incident_id: None,
+                starts_at: now,
+                ends_at: now + duration,
+            },
+            recurrence: None,
+            name_changes: Default::default(),
+            updated_at: None,
+            revision: 1,
+            created_by: caller.actor,
+            created_at: now,
+        };
+        SILENCES.insert(&mut tx, caller.organisation, &row).await?;
+        let target = ("silence", row.id(), incident.subject_name.as_str());
+        audit::record_action(&mut tx, caller, "created", target).await?;
+    }
     tx.commit().await?;
     api.shared.wake_signals.correlator.notify_one();
-    Ok(SilenceOutcome::Created)
+    Ok(SilenceOutcome::Saved)
 }

@@ -8,7 +8,7 @@ use crate::Api;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_control_core::ids::IncidentId;
-use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::incident::{Incident, IncidentState};
 use hyperverge_control_core::notification::Message;
 use hyperverge_control_core::notification::limits::MAX_NOTICE_MEMBERS;
 use hyperverge_control_services::notify::ActionTicket;
@@ -21,19 +21,23 @@ pub(super) enum View {
     Acknowledged,
     AlreadyAcknowledged,
     SilenceForm,
-    Silenced { hours: u32 },
+    Silenced,
     SilenceLimitReached,
     Resolved,
 }
 
 impl View {
+    pub(super) fn for_silence(link: &ResolvedLink) -> Self {
+        if link.is_muted { Self::Silenced } else { Self::SilenceForm }
+    }
+
     fn title(self) -> String {
         match self {
             Self::AcknowledgeForm => "Acknowledge incident".to_owned(),
             Self::Acknowledged => "Acknowledged".to_owned(),
             Self::AlreadyAcknowledged => "Already acknowledged".to_owned(),
             Self::SilenceForm => "Silence alerts".to_owned(),
-            Self::Silenced { hours } => format!("Silenced for {}", format_hours(hours)),
+            Self::Silenced => "Alerts are silenced".to_owned(),
             Self::SilenceLimitReached => "Could not create the silence".to_owned(),
             Self::Resolved => "Incident resolved".to_owned(),
         }
@@ -49,7 +53,7 @@ impl View {
                 "Reminders and escalation have stopped. You will be alerted again if the incident \
                  gets worse."
             }
-            Self::SilenceForm | Self::Silenced { .. } => {
+            Self::SilenceForm | Self::Silenced => {
                 "No alerts are sent until the silence expires. Checks continue to run."
             }
             Self::SilenceLimitReached => {
@@ -62,6 +66,9 @@ impl View {
 }
 
 pub(super) fn incident_page(link: &ResolvedLink, token: &str, view: View) -> Response {
+    if let Some(outage) = &link.later_outage {
+        return later_outage_page(outage);
+    }
     let title = view.title();
     let message = &link.message;
     let other_monitors = link.open_incidents.len().saturating_sub(1);
@@ -77,7 +84,7 @@ pub(super) fn incident_page(link: &ResolvedLink, token: &str, view: View) -> Res
         }
         @for note in &message.notes { p { (note) } }
         @if let Some(explanation) = view.explanation() { p { (explanation) } }
-        (action_form(view))
+        (action_form(link, view))
         (details(message))
         (describe_coverage(link))
         (next_steps(link, token, view))
@@ -87,17 +94,26 @@ pub(super) fn incident_page(link: &ResolvedLink, token: &str, view: View) -> Res
     render_page(status, &format!("{title}: {}", link.incident.subject_name), &body)
 }
 
-fn action_form(view: View) -> Html {
+fn action_form(link: &ResolvedLink, view: View) -> Html {
     let button_label = match view {
         View::AcknowledgeForm => "Acknowledge",
-        View::SilenceForm => "Silence",
+        View::Silenced if !link.silenced_monitors.is_empty() => "Change duration",
+        View::SilenceForm | View::Silenced => "Silence",
         _ => return html! {},
     };
+    let is_silence = view != View::AcknowledgeForm;
+    let silenced = Vec::from_iter(link.silenced_monitors.iter().map(String::as_str));
     html! {
+        @if is_silence && !silenced.is_empty() {
+            form method="post" {
+                p { "The silence applies to " (silenced.join(", ")) "." }
+                button name="end" value="true" { "End silence" }
+            }
+        }
         form method="post" {
-            @if view == View::SilenceForm {
+            @if is_silence {
                 label {
-                    "Duration"
+                    "Duration, starting now"
                     select name="hours" {
                         @for hours in SILENCE_HOURS { option value=(hours) { (format_hours(hours)) } }
                     }
@@ -169,6 +185,20 @@ fn next_steps(link: &ResolvedLink, token: &str, view: View) -> Html {
             a href=(console_url(link.incident.id)) { "Sign in for the full timeline" }
         }
     }
+}
+
+/// Renders the page for a link whose incident is resolved, but whose monitor has failed again.
+fn later_outage_page(outage: &Incident) -> Response {
+    let title = format!("{} has failed again", outage.subject_name);
+    let body = html! {
+        h1 { (title) }
+        p class="summary failing" { "The incident in this alert was resolved, but a new one is open." }
+        p { "To acknowledge or silence the new incident, use the link in its own alert, or sign in." }
+        nav aria-label="Next steps" {
+            a href=(console_url(outage.id)) { "View the open incident" }
+        }
+    };
+    render_page(StatusCode::OK, &title, &body)
 }
 
 /// Renders the page for a link that grants no access, so it reveals nothing about the incident.

@@ -1,7 +1,9 @@
 //! Endpoints for silences, which suppress notifications about a known problem.
 
 use super::suppressions::{self, KindSpecificFields, NewSuppression, SuppressionView};
-use crate::resource::{Context, Endpoints, Input, Kind, ListFilter, Schemas, Stored, Writable};
+use crate::resource::{
+    Context, Endpoints, Input, Kind, ListFilter, Saved, Schemas, Stored, Writable,
+};
 use crate::{Api, Problem, teams};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::IncidentId;
@@ -9,6 +11,8 @@ use hyperverge_control_core::notification::limits::MAX_SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::people::teams::TEAM_LABEL;
 use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::time_text::format_utc;
+use hyperverge_control_store::suppressions::list_active;
 use hyperverge_control_store::{Value, incidents, monitors, params};
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -128,6 +132,23 @@ impl Writable for types::Silence {
             }
         }
         suppressions::store::<Self>(ctx, old_row, draft).await
+    }
+
+    async fn finish(
+        ctx: &mut Context<'_>,
+        saved: &mut Saved<Self>,
+    ) -> Result<Vec<String>, Problem> {
+        let active = list_active(ctx.tx, ctx.organisation, ctx.now).await?;
+        let id = saved.view.shared.id;
+        let Some(silence) = active.iter().find(|silence| silence.id.as_uuid() == id) else {
+            return Ok(Vec::new());
+        };
+        let ends = active.iter().filter(|other| other.covers(silence)).map(|other| other.ends_at);
+        let Some(end) = ends.max().filter(|end| *end > silence.ends_at) else {
+            return Ok(Vec::new());
+        };
+        let end = format_utc(end);
+        Ok(vec![format!("another silence or maintenance window mutes these alerts until {end}")])
     }
 }
 

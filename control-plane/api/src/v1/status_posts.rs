@@ -37,7 +37,7 @@ pub(super) const KIND: Kind = Kind {
         request: "NewStatusPost",
         patch: "StatusPostChange",
     }),
-    read_only_fields: &["from_window"],
+    read_only_fields: &["from_window", "queued_notifications"],
     after_commit: |api| {
         api.shared.status_pages.invalidate();
         api.shared.wake_signals.notify_subscriber_queues();
@@ -167,7 +167,7 @@ impl Resource for types::StatusPost {
     }
 
     fn has_live_state(&self) -> bool {
-        false
+        self.queued_notifications.is_some()
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -176,6 +176,7 @@ impl Resource for types::StatusPost {
             STATUS_PAGES.list(ctx.tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new());
         let page_names: BTreeMap<StatusPageId, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
+        let queued = status_subscribers::count_queued(ctx.tx, organisation).await?;
 
         let convert_update = |Update { at, state, text, cancelled, impact }| types::StatusUpdate {
             cancelled,
@@ -188,6 +189,7 @@ impl Resource for types::StatusPost {
             id: row.post.id.as_uuid(),
             incident_id: row.incident_id.map(IncidentId::as_uuid),
             from_window: row.post.from_window,
+            queued_notifications: queued.get(&row.post.id).copied(),
             page: page_names.get(&row.page_id).cloned().unwrap_or_default(),
             kind: row.post.kind.into(),
             title: row.post.title,
@@ -281,6 +283,7 @@ impl TableResource for types::StatusPost {
         row: &Self::Row,
     ) -> Result<Vec<FieldProblem>, Problem> {
         let mut problems = row.post.validate();
+        problems.extend(row.post.validate_times(old_row.map(|old| &old.post), ctx.now));
         let page = STATUS_PAGES.get(ctx.tx, ctx.organisation, row.page_id).await?;
         let component_exists = |name: &String| {
             page.as_ref()
@@ -325,7 +328,11 @@ async fn update(
     row.post.updates.push(update.clone());
     row.post.updates.sort_by_key(|update| update.at);
     row.post = row.post.normalised();
-    let errors = [update.validate("", row.post.kind), row.post.validate()];
+    let errors = [
+        update.validate("", row.post.kind),
+        Vec::from_iter(update.validate_time("", ctx.now)),
+        row.post.validate(),
+    ];
     if let Some(problems) = errors.into_iter().find(|problems| !problems.is_empty()) {
         return Err(Problem::invalid(problems));
     }

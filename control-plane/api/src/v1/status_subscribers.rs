@@ -8,6 +8,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::SubscriberId;
+use hyperverge_control_store::status_subscribers::ListedSubscriber;
 use hyperverge_control_store::{audit, names, status_subscribers};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -36,16 +37,16 @@ async fn list(
         fetch_limit,
     )
     .await?;
-    let mut page = Paged::new(subscribers, &query, |(subscriber, _)| subscriber.id.to_string())?;
+    let mut page = Paged::new(subscribers, &query, |item| item.subscriber.id.to_string())?;
     for item in std::mem::take(&mut page.0.items) {
-        let (subscriber, _) = &item;
-        if teams::is_authorised(&mut tx, caller, &subscriber.page_id).await? {
+        if teams::is_authorised(&mut tx, caller, &item.subscriber.page_id).await? {
             page.0.items.push(item);
         }
     }
-    Ok(page.map(|(subscriber, page)| types::StatusSubscriber {
+    Ok(page.map(|ListedSubscriber { subscriber, page_name, last_error }| types::StatusSubscriber {
         id: subscriber.id.as_uuid(),
-        page,
+        page: page_name,
+        last_error,
         kind: subscriber.kind.into(),
         address: subscriber.address,
         created_at: ApiTimestamp::from(subscriber.created_at),

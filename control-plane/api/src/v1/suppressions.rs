@@ -1,6 +1,7 @@
 //! Shared implementation of silences and maintenance windows. The `text` field holds a silence's
 //! comment or a window's name.
 
+use super::maintenance_windows::has_expired;
 use crate::resource::table::{self, TableResource};
 use crate::resource::{self, Context, Identity, Kind, ListFilter, Resource, Stored, Writable};
 use crate::{Problem, Timestamp as ApiTimestamp, limits};
@@ -27,7 +28,7 @@ fn matchers_from_request(body: types::Matchers) -> Matchers {
 }
 
 fn recurrence_to_response(recurrence: Recurrence) -> types::Repeats {
-    let Recurrence { weekdays, monthly, time_zone, until } = recurrence;
+    let Recurrence { weekdays, monthly, time_zone, until, .. } = recurrence;
     types::Repeats {
         on: weekdays,
         monthly,
@@ -66,7 +67,8 @@ pub(crate) struct NewSuppression {
 pub(crate) struct KindSpecificFields {
     pub(super) incident_id: Option<IncidentId>,
     pub(super) repeats: Option<types::Repeats>,
-    pub(super) next_starts_at: Option<ApiTimestamp>,
+    /// The current or next occurrence of a recurring window.
+    pub(super) next_occurrence: Option<Range<Timestamp>>,
 }
 
 /// The API representation of a silence or maintenance window.
@@ -112,8 +114,7 @@ impl<V: SuppressionView> Resource for V {
             let lookahead = ctx.now..ctx.now + MAX_RECURRENCE_GAP;
             let next_period =
                 row.occurrences(&lookahead).into_iter().find(|period| period.end > ctx.now);
-            let next_starts_at =
-                next_period.as_ref().map(|period| ApiTimestamp::from(period.start));
+            let next_occurrence = next_period.clone().filter(|_| row.recurrence.is_some());
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
                 row.suppression;
             let common_fields = types::Suppression {
@@ -142,7 +143,7 @@ impl<V: SuppressionView> Resource for V {
             };
             let extras = KindSpecificFields {
                 incident_id,
-                next_starts_at: next_starts_at.filter(|_| row.recurrence.is_some()),
+                next_occurrence,
                 repeats: row.recurrence.map(recurrence_to_response),
             };
             V::new(text, common_fields, extras)
@@ -202,7 +203,12 @@ pub(super) async fn store<V: SuppressionView + Writable<Row = StoredSuppression>
     old_row: Option<StoredSuppression>,
     draft: Draft<NewSuppression>,
 ) -> Result<Stored<StoredSuppression>, Problem> {
-    let Draft { value: mut request, problems } = draft;
+    let Draft { value: mut request, mut problems } = draft;
+    // The start moves to the current time, so later validation would only find the times reversed.
+    if request.repeats.is_none() && has_expired(&request, ctx.now) {
+        let rule = "must be in the future; to exclude a past period from uptime, add a correction";
+        problems = merge_problems(problems, vec![FieldProblem::new("ends_at", rule)]);
+    }
     resolve_monitor_ids(ctx, &mut request.matchers.monitors).await?;
     let draft = match old_row.clone() {
         Some(row) => update_row(row, request, problems, ctx.now)?,
@@ -293,10 +299,13 @@ pub(super) fn update_row(
     now: Timestamp,
 ) -> Result<Draft<StoredSuppression>, Problem> {
     ensure_unfinished(&row, now)?;
-    let recurrence = request.repeats.map(Recurrence::from);
+    let mut recurrence = request.repeats.map(Recurrence::from);
     row.suppression.text = request.text;
-    match (&mut row.recurrence, &recurrence) {
-        (Some(current), Some(new)) => current.until = new.until,
+    match (&mut row.recurrence, &mut recurrence) {
+        (Some(current), Some(new)) => {
+            current.until = new.until;
+            new.early_ends.clone_from(&current.early_ends);
+        }
         (Some(_), None) => {}
         (None, _) => row.suppression.ends_at = request.ends_at.into(),
     }

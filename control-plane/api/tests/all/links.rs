@@ -64,7 +64,7 @@ async fn notification_links_acknowledge_and_silence_without_login() {
             .await
             .assert_status(200)
             .text
-            .contains("4 hours")
+            .contains("Alerts are muted until")
     );
     let silences = app.get("/api/v1/silences", &owner).await.json();
     assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
@@ -142,7 +142,11 @@ async fn silence_link_respects_limit_on_silences() {
     }
     tx.commit().await.unwrap();
 
+    // A link changes its channel's existing silence, so give the silences another creator.
+    const DISOWN: &str = "UPDATE suppressions SET created_by = id";
+    execute(&app.shared.store, DISOWN).await;
     submit_form(&app, &link, "hours=1").await.assert_status(200);
+    execute(&app.shared.store, DISOWN).await;
     let page = submit_form(&app, &link, "hours=1").await.assert_status(409).text;
     assert!(page.contains("limit of silences"), "{page}");
 }

@@ -2,10 +2,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { now } from "../api/client";
-import { RANGE_PRESETS, type Period, type TimeRange, toPeriod, toRangeQuery } from "./time-range";
+import { Field, Tabs } from "../parts/form";
 import { narrow } from "../routes";
 import { utc } from "../time";
-import { Field, Tabs } from "../parts/form";
+import { type Period, RANGE_PRESETS, type TimeRange, toPeriod, toRangeQuery } from "./time-range";
 
 const RANGE_OPTIONS = [
   ...RANGE_PRESETS.map((preset) => [preset, preset] as const),
@@ -19,12 +19,13 @@ const RANGE_OPTIONS = [
 export const setTimeRange = (range: TimeRange): void =>
   narrow({ range: null, from: null, to: null, cursor: null, ...toRangeQuery(range) });
 
-const toInputValue = (timestamp: number): string =>
+/** The value of a `datetime-local` input with seconds, in the time zone that the console shows. */
+export const toInputValue = (timestamp: number): string =>
   new Date(timestamp - (utc.value ? 0 : new Date(timestamp).getTimezoneOffset() * 60_000))
     .toISOString()
     .slice(0, 19);
 
-const fromInputValue = (text: string): number => Date.parse(utc.value ? `${text}Z` : text);
+export const fromInputValue = (text: string): number => Date.parse(utc.value ? `${text}Z` : text);
 
 export function RangePicker({ range }: { range: TimeRange }): JSX.Element {
   const isPreset = typeof range === "string";

@@ -4,6 +4,11 @@ import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Incident } from "../api/types";
+import { localiseTimes } from "../local-times";
+import { href } from "../routes";
+import { fullWithSeconds, lasted } from "../time";
+import { abbreviateNames } from "../words";
+import { RegionLink } from "./region-link";
 import {
   acknowledgerName,
   failingRegions,
@@ -11,10 +16,6 @@ import {
   incidentState,
   sharedCause,
 } from "./summary";
-import { RegionLink } from "./region-link";
-import { href } from "../routes";
-import { full, lasted } from "../time";
-import { abbreviateNames } from "../words";
 import "./headline.css";
 
 function SubjectLink({ incident }: { incident: Incident }): JSX.Element | null {
@@ -107,12 +108,12 @@ export function IncidentHeadline({
   return (
     <div class={`headline ${incidentState(incident)}`}>
       <div class="grow">
-        <p>{incident.summary.replace(/\.$/, "")}.</p>
+        <p>{localiseTimes(incident.summary).replace(/\.$/, "")}.</p>
         <ul class="facts">
           {isMonitor && live.value && !isDeleted && <MonitorLinks id={subject.id} />}
           {regions.length > 0 && <li>Failing in {abbreviateNames(regions)}</li>}
-          <li>Started {full(incident.started_at)}</li>
-          {resolved_at && <li>Ended {full(incident.recovered_at ?? resolved_at)}</li>}
+          <li>Started {fullWithSeconds(incident.started_at)}</li>
+          {resolved_at && <li>Ended {fullWithSeconds(incident.recovered_at ?? resolved_at)}</li>}
           {resolved_at && incident.acknowledged_by && (
             <li>Acknowledged by {acknowledgerName(incident)}</li>
           )}

@@ -2,11 +2,12 @@
 // must fail. A timeline entry repeats the quorum only if it has changed.
 import type { JSX } from "preact";
 import type { ExplainedDecision } from "../api/types";
-import { formatDecisionReasons } from "./summary";
+import { localiseTimes } from "../local-times";
 import { Card } from "../parts/page";
 import { VoteGlyphs } from "../parts/votes";
 import { clock, date, fullWithSeconds, plural } from "../time";
 import { EVENT } from "../words";
+import { formatDecisionReasons } from "./summary";
 import "./timeline.css";
 
 const USER_ACTION_LABELS: Record<string, string> = {
@@ -59,9 +60,9 @@ export function IncidentTimeline({ decisions }: { decisions: ExplainedDecision[]
                   {decisionTitle(decision)}{" "}
                   {decision.vote && decision.vote.seats > 1 && <VoteGlyphs vote={decision.vote} />}
                 </h3>
-                <p>{decision.summary}</p>
+                <p>{localiseTimes(decision.summary)}</p>
                 {[...quorumNotes, ...formatDecisionReasons(decision)].map((reason) => (
-                  <small key={reason}>{reason}</small>
+                  <small key={reason}>{localiseTimes(reason)}</small>
                 ))}
               </div>
             </li>

@@ -3,10 +3,11 @@ import type { JSX } from "preact";
 import { api, byId, now } from "../api/client";
 import type { OnCall, Rotation, RotationOverride, Route } from "../api/types";
 import { fromDateTimeLocal } from "../datetime-local";
-import { Action, Field, Form, type Problems } from "../parts/form";
+import { Action, Form, type Problems } from "../parts/form";
+import { LOCAL_ZONE, TimeField } from "../parts/inputs";
 import { ChannelPicker } from "../parts/resource-pickers";
 import { useDraft } from "../parts/use-draft";
-import { full } from "../time";
+import { full, utc } from "../time";
 
 export function describeOnCall({ current, next }: OnCall): string {
   const until = current?.until ?? next?.from;
@@ -77,9 +78,11 @@ const toFormFields = (problems: Problems): Problems =>
 
 export function OverrideForm({ route, close }: { route: Route; close: () => void }): JSX.Element {
   const [draft, change] = useDraft(() => ({ channel: "", from: "", until: "" }));
+  // Use the time zone in which the shifts are shown.
+  const zone = utc.value ? "UTC" : LOCAL_ZONE;
   const handleSubmit = async (): Promise<void> => {
     const [from, until] = [draft.from, draft.until].map((text) =>
-      text ? fromDateTimeLocal(text) : null,
+      text ? fromDateTimeLocal(text, null, zone) : null,
     );
     await api.POST("/routes/{id}/overrides", {
       ...byId(route.id),
@@ -106,23 +109,22 @@ export function OverrideForm({ route, close }: { route: Route; close: () => void
               value={draft.channel ? [draft.channel] : []}
               change={(names) => change({ channel: names.at(-1) ?? "" })}
             />
-            <Field label="From" name="from" problems={problems} hint="Local time. Defaults to now.">
-              <input
-                type="datetime-local"
-                onInput={(event) => change({ from: event.currentTarget.value })}
-              />
-            </Field>
-            <Field
+            <TimeField
+              label="From"
+              name="from"
+              problems={problems}
+              hint={`Time zone: ${zone}. Defaults to now.`}
+              value={draft.from}
+              change={(from) => change({ from })}
+            />
+            <TimeField
               label="Until"
               name="until"
               problems={problems}
               hint="Defaults to the end of the shift."
-            >
-              <input
-                type="datetime-local"
-                onInput={(event) => change({ until: event.currentTarget.value })}
-              />
-            </Field>
+              value={draft.until}
+              change={(until) => change({ until })}
+            />
           </div>
         )}
       </Form>

@@ -25,10 +25,13 @@ const lastEnd = (one: Suppression): string => (isMaintenanceWindow(one) && one.r
 /** When one is or will be. */
 function times(one: Suppression): string {
   if (isMaintenanceWindow(one) && one.repeats) {
-    const rule = `${describeRecurrence(one.repeats)}, for ${duration(`${Date.parse(one.ends_at) - Date.parse(one.starts_at)}ms`)}`;
+    const { time_zone: zone, until } = one.repeats;
+    const timeOfDay = /\d\d:\d\d/.exec(inZone(one.starts_at, zone))?.[0];
+    const rule = `${describeRecurrence(one.repeats)} at ${timeOfDay}, for ${duration(`${Date.parse(one.ends_at) - Date.parse(one.starts_at)}ms`)}`;
     if (one.state === "expired") return `${rule}, until ${full(lastEnd(one))}`;
     const next = one.next_starts_at ?? (Date.parse(one.starts_at) > now() ? one.starts_at : undefined);
-    return rule + (next ? `, ${one.state === "active" ? "since" : "next on"} ${inZone(next, one.repeats.time_zone)}` : "");
+    const occurrence = one.state === "active" && one.next_ends_at ? ` In progress until ${inZone(one.next_ends_at, zone)}.` : next ? ` Next on ${inZone(next, zone)}.` : "";
+    return `${rule}.${occurrence} ${until ? `Repeats until ${inZone(until, zone)}` : "Repeats indefinitely"}.`;
   }
   if (one.state === "active") return `ends in ${span(Date.parse(one.ends_at) - now())}`;
   return `${full(one.starts_at)}, for ${span(Date.parse(one.ends_at) - Date.parse(one.starts_at))}`;
@@ -72,6 +75,11 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
   const isOpen = one.state !== "expired";
   const incident = isMaintenanceWindow(one) ? undefined : one.incident_id;
   const hasMatchers = monitors.length > 0 || wanted !== "";
+  const isRecurring = isMaintenanceWindow(one) && Boolean(one.repeats);
+  const endOccurrence = async (): Promise<void> => {
+    await api.POST("/maintenance-windows/{id}/end-occurrence", byId(one.id));
+    reload();
+  };
   const end = async (): Promise<void> => {
     await (isMaintenanceWindow(one) ? api.DELETE("/maintenance-windows/{id}", byId(one.id)) : api.DELETE("/silences/{id}", byId(one.id)));
     reload();
@@ -92,7 +100,8 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
       {isOpen && !edited && mayEditSuppression(one) && (
         <span class="inline">
           <button type="button" class="button small" onClick={() => setEdited(one)}>Edit</button>
-          <Action class="button small" sure={isMaintenanceWindow(one) && one.repeats ? `End ${one.name} permanently? All future occurrences will be cancelled.` : undefined} act={end}>{one.state === "active" ? "End" : "Remove"}</Action>
+          {isRecurring && one.state === "active" && <Action class="button small" act={endOccurrence}>End this occurrence</Action>}
+          <Action class="button small" sure={isMaintenanceWindow(one) && one.repeats ? `Remove ${one.name} permanently? ${one.state === "active" ? "This occurrence will end, and all" : "All"} future occurrences will be cancelled.` : undefined} act={end}>{one.state === "active" && !isRecurring ? "End" : "Remove"}</Action>
         </span>
       )}
       {edited && <div class="sunken whole"><SuppressionForm existing={edited} onDone={() => { setEdited(undefined); reload(); }} /></div>}

@@ -6,6 +6,7 @@ import type { MomentExplanation } from "../api/types";
 import { Badge, Glyph, outcomeState, toState } from "../parts/glyph";
 import { Notified } from "../parts/notified";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
+import { localiseTimes } from "../local-times";
 import { When } from "../parts/when";
 import { EachVote, VoteGlyphs } from "../parts/votes";
 import { href } from "../routes";
@@ -38,9 +39,9 @@ function Moment({ data }: { data: MomentExplanation }): JSX.Element {
     <>
       <div class={`headline ${toState(vote?.verdict ?? "unknown")}`}>
         <div class="grow">
-          <p>{data.summary}</p>
+          <p>{localiseTimes(data.summary)}</p>
           <ul class="facts">
-            {incident && <li><a href={href(`/incidents/${incident.id}`)}>{incident.summary}</a></li>}
+            {incident && <li><a href={href(`/incidents/${incident.id}`)}>{localiseTimes(incident.summary)}</a></li>}
             {hold && <li>{hold.kind === "silence" ? "silenced" : "in maintenance"} until {full(hold.until)}: {hold.name}</li>}
             {data.not_asked.map((one) => <li key={one.at + one.region}>{clock(one.at)} {one.region}: no confirmation checks, because {one.why}</li>)}
           </ul>
@@ -77,7 +78,7 @@ const Known = ({ data }: { data: MomentExplanation }): JSX.Element => (
         </table>
       </Scrolls>
     ) : <Nothing loaded>No check results are stored for this time.</Nothing>}
-    {data.unknown.map((sentence) => <p class="hint" key={sentence}>{sentence}</p>)}
+    {data.unknown.map((sentence) => <p class="hint" key={sentence}>{localiseTimes(sentence)}</p>)}
     {data.rebuilt_from.length > 0 && (
       <details>
         <summary>Data sources</summary>

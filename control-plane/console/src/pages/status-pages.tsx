@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
-import { useAll, useLoad } from "../api/load";
+import { useAll } from "../api/load";
 import { mayCreate, mayEdit } from "../api/me";
 import type { StatusPage } from "../api/types";
 import { BASE_PATH } from "../base";
@@ -12,11 +12,15 @@ import { PageEditor } from "../parts/page-editor";
 import { StatusPosts } from "../parts/status-posts";
 import { href, linkedField, readdress } from "../routes";
 import { scrollToAnchor } from "../scroll-to-anchor";
+import { Subscribers } from "../status-pages/subscribers";
+import { plural } from "../time";
+import { recreatedBy } from "../words";
 
 export function StatusPages(): JSX.Element {
   const { data, error, reload } = useAll("/status-pages", 10);
   const [edited, setEdited] = useState<{ page?: StatusPage }>();
   const pages = data ?? [];
+  const ownPages = pages.filter(({ team }) => mayEdit(team));
   const field = mayCreate() ? linkedField.value : "";
   const edit = (page?: StatusPage): void => {
     setEdited({ page });
@@ -43,7 +47,7 @@ export function StatusPages(): JSX.Element {
         ) : <Nothing error={error} loaded={data !== undefined}>No status pages yet. Create one to share your service status with customers.</Nothing>}
       </Card>
       {pages.length > 0 && <StatusPosts title="Posts" pages={pages} />}
-      {pages.length > 0 && mayCreate() && <Subscribers />}
+      {ownPages.length > 0 && <Subscribers pages={ownPages} />}
     </Page>
   );
 }
@@ -53,36 +57,15 @@ function PageLine({ page, edit, reload }: { page: StatusPage; edit: (page: Statu
     <li class="channel" id={page.id}>
       <span class="grow">
         <b>{page.title}</b> <small>/status/{page.name}</small> {!page.published && <span class="badge">Not published</span>} {page.password && <span class="badge">Password protected</span>}
+        {page.subscribers && <small class="message">{plural(page.subscribers.total, "subscriber")}</small>}
+        {Boolean(page.subscribers?.failing) && <span class="rule">The latest update did not reach {plural(page.subscribers?.failing ?? 0, "subscriber")}.</span>}
         {page.unknown_monitors.length > 0 && <span class="rule">Monitor not found: {page.unknown_monitors.join(", ")}.</span>}
       </span>
       <span class="inline">
         {page.published && <a class="button small" href={`${BASE_PATH}/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
         <Action needs="editor" team={page.team} class="button small" act={async () => edit(await answer(api.GET("/status-pages/{id}", byId(page.id))))}>Edit</Action>
-        <Action needs="editor" team={page.team} class="button small" sure={`Delete ${page.title} and all of its posts and subscribers?`} act={async () => { await api.DELETE("/status-pages/{id}", byId(page.id)); reload(); }}>Delete</Action>
+        <Action needs="editor" team={page.team} class="button small" sure={`Delete ${page.title} and all of its posts and subscribers? Its address will stop working, and subscribers are not notified.${recreatedBy(page.source)}`} act={async () => { await api.DELETE("/status-pages/{id}", byId(page.id)); reload(); }}>Delete</Action>
       </span>
     </li>
-  );
-}
-
-/** Visible to those who may write posts. */
-function Subscribers(): JSX.Element | null {
-  const { data, reload } = useLoad("/status-subscribers", { query: { limit: 200 } }, 30);
-  if (!data) {
-    return null;
-  }
-  return (
-    <Card id="subscribers" title="Subscribers">
-      {data.items.length > 0 ? (
-        <ul class="lines">
-          {data.items.map((one) => (
-            <li class="channel" key={one.id}>
-              <span class="grow">{one.address} <small>{one.page}</small></span>
-              <Action class="button small" sure={`Unsubscribe ${one.address}?`} act={async () => { await api.DELETE("/status-subscribers/{id}", byId(one.id)); reload(); }}>Remove</Action>
-            </li>
-          ))}
-        </ul>
-      ) : <Nothing error={undefined} loaded>No subscribers yet. Visitors can subscribe from the status page.</Nothing>}
-      {data.next_cursor && <p>Showing the first 200. Run <code>hyperverge status-pages subscribers</code> for the full list.</p>}
-    </Card>
   );
 }

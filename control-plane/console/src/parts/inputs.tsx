@@ -43,10 +43,17 @@ export const TextAreaField = ({
   </Field>
 );
 
-export const TimeField = ({ value, change, ...fieldProps }: FieldProps<string>): JSX.Element => (
+/** Set `withSeconds` if the time refers to checks or incidents, which are shown with seconds. */
+export const TimeField = ({
+  value,
+  change,
+  withSeconds,
+  ...fieldProps
+}: FieldProps<string> & { withSeconds?: boolean }): JSX.Element => (
   <Field {...fieldProps}>
     <input
       type="datetime-local"
+      step={withSeconds ? 1 : undefined}
       value={value}
       onInput={(event) => change(event.currentTarget.value)}
     />

@@ -8,7 +8,7 @@ import { mayEdit } from "../api/me";
 import type { Incident, StatusPage, StatusPost } from "../api/types";
 import { COMPONENT_STATES, impactAfter, stateNames, currentPostState } from "../status-pages/posts";
 import { href } from "../routes";
-import { full } from "../time";
+import { full, plural } from "../time";
 import { Action } from "./form";
 import { Card, Nothing } from "./page";
 import { NewPostForm, NewUpdateForm, EditPostForm } from "../status-pages/post-forms";
@@ -53,6 +53,8 @@ function Post({ post, page, incident, reload }: { post: StatusPost; page?: Statu
         {impact && <span class={impact === "degraded" ? "badge degraded" : "badge down"}>{COMPONENT_STATES[impact]}</span>}
         <p class="hint">{page?.title ?? post.page}, {full(post.starts_at)}{post.incident_id && !incident && <>, <a href={href(`/incidents/${post.incident_id}`)}>view incident</a></>}{post.from_window && ", from a recurring maintenance window"}</p>
         <p class="post-text">{post.updates.at(-1)?.text}</p>
+        {post.queued_notifications && <p class="hint caution">{plural(post.queued_notifications, "notification")} to subscribers not delivered yet.</p>}
+        {page?.published === false && <p class="hint caution">This page is not published, so visitors and subscribers don't see the post.</p>}
         {incident?.end?.kind === "recovered" && state !== "over" && <span class="rule">The incident is resolved, but this post is still open on the status page.</span>}
       </div>
       {mayEdit(page?.team) && !form && (

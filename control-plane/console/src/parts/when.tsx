@@ -1,17 +1,15 @@
 // Chooses a time, and goes to its page.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { fromInputValue, toInputValue } from "../charts/range-picker";
 import { go } from "../routes";
 
-/** A time as `datetime-local` wants it, in this browser's zone. */
-export const local = (at: number): string => new Date(at - new Date(at).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-
 export function When({ at, choose }: { at?: number; choose: (at: number) => string }): JSX.Element {
-  const [text, setText] = useState(at === undefined || Number.isNaN(at) ? "" : local(at));
-  const time = new Date(text).getTime();
+  const [text, setText] = useState(at === undefined || Number.isNaN(at) ? "" : toInputValue(at));
+  const time = fromInputValue(text);
   return (
     <form class="inline" onSubmit={(event) => { event.preventDefault(); go(choose(time)); }}>
-      <input type="datetime-local" aria-label="Time" value={text} onInput={(event) => setText(event.currentTarget.value)} />
+      <input type="datetime-local" step={1} aria-label="Time" value={text} onInput={(event) => setText(event.currentTarget.value)} />
       <button class="button" disabled={Number.isNaN(time)}>Explain</button>
     </form>
   );

@@ -3,13 +3,13 @@ import type { JSX } from "preact";
 import { api, now } from "../api/client";
 import { defaultLabels, me } from "../api/me";
 import type { NewCorrection } from "../api/types";
-import { useDraft } from "../parts/use-draft";
+import { isTeamEditor, type Team } from "../auth/teams";
+import { fromDateTimeLocal, toDateTimeWithSeconds } from "../datetime-local";
 import { Form, Tabs } from "../parts/form";
 import { LOCAL_ZONE, TextField, TimeField, TimeZoneField } from "../parts/inputs";
-import { type Team, isTeamEditor } from "../auth/teams";
-import { utc } from "../time";
-import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
 import { type MonitorSelection, SelectionFields } from "../parts/monitor-selection";
+import { useDraft } from "../parts/use-draft";
+import { utc } from "../time";
 
 const KIND_OPTIONS = [
   ["exclude", "Exclude a period"],
@@ -37,7 +37,7 @@ export function CorrectionForm({ monitors, team, close }: CorrectionFormProps): 
       monitors,
       labels: team && isTeamEditor(me.value) ? { team } : defaultLabels(),
       starts_at: "",
-      ends_at: toDateTimeLocal(now(), zone),
+      ends_at: toDateTimeWithSeconds(now(), zone),
       reason: "",
       zone,
     };
@@ -76,6 +76,7 @@ export function CorrectionForm({ monitors, team, close }: CorrectionFormProps): 
             <SelectionFields required problems={problems} value={draft} change={change} />
             <div class="field-row">
               <TimeField
+                withSeconds
                 label="From"
                 name="starts_at"
                 problems={problems}
@@ -83,6 +84,7 @@ export function CorrectionForm({ monitors, team, close }: CorrectionFormProps): 
                 change={(starts_at) => change({ starts_at })}
               />
               <TimeField
+                withSeconds
                 label="Until"
                 name="ends_at"
                 problems={problems}

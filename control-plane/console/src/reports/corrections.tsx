@@ -5,14 +5,14 @@ import { api, byId } from "../api/client";
 import { useLoad } from "../api/load";
 import { mayCreate, mayEdit } from "../api/me";
 import type { CorrectedSpan } from "../api/types";
+import type { Team } from "../auth/teams";
 import { Action } from "../parts/form";
 import { Badge } from "../parts/glyph";
 import { lazy } from "../parts/lazy";
+import { describeSelection } from "../parts/monitor-selection";
 import { Card, Nothing } from "../parts/page";
 import { Pager } from "../parts/pager";
-import type { Team } from "../auth/teams";
-import { full, plural, span } from "../time";
-import { describeSelection } from "../parts/monitor-selection";
+import { fullWithSeconds, plural, span } from "../time";
 
 const CorrectionForm = lazy(async () => (await import("./correction-form")).CorrectionForm);
 
@@ -40,7 +40,7 @@ function CorrectionRow({ correction, team, reload, children }: CorrectionRowProp
         <b>{reason}</b> {children}
       </span>
       <span>
-        {full(starts_at)} to {full(ends_at)}{" "}
+        {fullWithSeconds(starts_at)} to {fullWithSeconds(ends_at)}{" "}
         <small>{span(Date.parse(ends_at) - Date.parse(starts_at))}</small>
       </span>
       <Action

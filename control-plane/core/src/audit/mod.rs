@@ -18,7 +18,7 @@ use std::ops::Deref;
 
 /// Fields that are set by the server rather than by users, and so are omitted from diffs. This
 /// applies to every resource, so omit any other field in that resource's [`Auditable`] instead.
-const SERVER_MANAGED_FIELDS: [&str; 10] = [
+const SERVER_MANAGED_FIELDS: [&str; 13] = [
     "id",
     "revision",
     "created_at",
@@ -28,6 +28,9 @@ const SERVER_MANAGED_FIELDS: [&str; 10] = [
     "warnings",
     "unknown_monitors",
     "next_starts_at",
+    "next_ends_at",
+    "subscribers",
+    "queued_notifications",
     "failing_since",
 ];
 /// Maximum size of a serialised diff.

@@ -113,6 +113,8 @@ pub const MAX_SUPPRESSION_MONITORS: usize = 200;
 /// Maximum number of monitor name changes retained per silence or maintenance window. The oldest
 /// are dropped first.
 pub const MAX_SUPPRESSION_NAME_CHANGES: usize = 1_000;
+/// Maximum number of early ends that a recurring window remembers. The oldest are dropped first.
+pub const MAX_EARLY_ENDS: usize = 1_000;
 /// Maximum length of a silence's comment or a maintenance window's name.
 pub const MAX_SUPPRESSION_TEXT_CHARS: usize = 500;
 /// Maximum duration of a silence or maintenance window (400 days).

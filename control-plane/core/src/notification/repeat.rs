@@ -1,7 +1,7 @@
 //! Recurring maintenance windows, which repeat at the same local time on given days of the week or
 //! month.
 
-use super::limits::{MAX_MONTH_DAYS, MAX_OCCURRENCE_DURATION};
+use super::limits::{MAX_EARLY_ENDS, MAX_MONTH_DAYS, MAX_OCCURRENCE_DURATION};
 use super::month_day::MonthDay;
 use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
@@ -84,6 +84,9 @@ pub struct Recurrence {
     /// When the window stops recurring (exclusive).
     #[serde(skip, default = "default_until")]
     pub until: Timestamp,
+    /// The times at which a user ended the occurrence that was in progress, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub early_ends: Vec<Timestamp>,
 }
 
 fn default_until() -> Timestamp {
@@ -91,6 +94,12 @@ fn default_until() -> Timestamp {
 }
 
 impl Recurrence {
+    /// Ends the occurrence that is in progress, without affecting later occurrences.
+    pub fn end_occurrence(&mut self, now: Timestamp) {
+        self.early_ends.push(now);
+        self.early_ends.drain(..self.early_ends.len().saturating_sub(MAX_EARLY_ENDS));
+    }
+
     /// Validates the schedule of a maintenance window that starts with `first_occurrence`, and
     /// returns all errors.
     pub fn validate(&self, first_occurrence: &Range<Timestamp>) -> Vec<FieldProblem> {
@@ -197,7 +206,8 @@ impl Recurrence {
                 let end = to_timestamp(to_local(start)?.checked_add(duration).ok()?)?;
                 // The first occurrence may start in the second pass of a repeated hour.
                 let start = start.max(first_occurrence.start);
-                let end = end.min(self.until);
+                let early_end = self.early_ends.iter().copied().find(|at| *at >= start);
+                let end = end.min(self.until).min(early_end.unwrap_or(NEVER));
                 if start < cutoff && end > range.start.max(start) {
                     occurrences.push(start..end);
                 }
@@ -223,6 +233,7 @@ mod tests {
             monthly: Vec::new(),
             time_zone: "Europe/Berlin".into(),
             until: NEVER,
+            early_ends: Vec::new(),
         }
     }
 

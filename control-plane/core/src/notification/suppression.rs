@@ -96,6 +96,14 @@ pub struct Suppression {
 }
 
 impl Suppression {
+    /// Returns `true` if this suppression certainly selects every monitor that `other` selects.
+    pub fn covers(&self, other: &Self) -> bool {
+        if self.matchers.is_empty() || other.matchers.is_empty() {
+            return self.incident_id.is_some() && self.incident_id == other.incident_id;
+        }
+        self.matchers == other.matchers || self.matchers.matches_all_monitors()
+    }
+
     /// Validates the suppression as of `now`, and returns all errors.
     pub fn validate(&self, now: Timestamp) -> Vec<FieldProblem> {
         let field = match self.kind {

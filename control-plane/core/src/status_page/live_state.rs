@@ -1,13 +1,14 @@
-//! Derives a component's current state from the states of its monitors.
+//! Derives what visitors see of a component from the states of its monitors.
 
 use super::{Component, ComponentState};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
-use crate::incident::Incident;
+use crate::incident::{Incident, Track};
 use crate::recovery::Proof;
 use crate::time::{TimeDelta, Timestamp};
-use crate::uptime::{MonitorHistory, State};
+use crate::uptime::{MonitorHistory, State, Timeline};
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::probes::domain;
+use std::ops::Range;
 
 /// An incident that opens this long after its outage started was detected late. This leaves time
 /// for a second scheduled check at the default interval and timeout.
@@ -57,13 +58,13 @@ pub(super) fn component_state(
     outage_delay: TimeDelta,
     now: Timestamp,
 ) -> ComponentState {
-    let monitor_state = |monitor: &&StatusMonitorData| match monitor.public_state(outage_delay, now)
-    {
-        PublicState::Up(_) if component.show_warnings && monitor.has_service_warning() => {
-            PublicState::Degraded
-        }
-        state => state,
-    };
+    let monitor_state =
+        |monitor: &&StatusMonitorData| match monitor.public_state(component, outage_delay, now) {
+            PublicState::Up(_) if component.show_warnings && monitor.has_service_warning() => {
+                PublicState::Degraded
+            }
+            state => state,
+        };
     let states = Vec::from_iter(monitors.iter().map(monitor_state));
 
     let has_missing_monitor = monitors.len() < component.monitors.len();
@@ -86,7 +87,46 @@ pub(super) fn component_state(
 }
 
 impl StatusMonitorData {
-    fn public_state(&self, outage_delay: TimeDelta, now: Timestamp) -> PublicState {
+    /// Returns the history without hidden warnings, and without outages that were too brief to show.
+    pub(super) fn public_timeline(
+        &self,
+        component: &Component,
+        outage_delay: TimeDelta,
+        now: Timestamp,
+    ) -> Timeline {
+        let is_brief = |span: &Range<Timestamp>| {
+            self.history.verdicts.outages(span.clone()).next().is_some_and(|outage| {
+                let is_measured = outage.start <= span.start && span.end <= outage.end;
+                is_measured
+                    && !self.is_outage_public(outage.start..outage.end.min(now), outage_delay)
+            })
+        };
+        let timeline = self.history.corrected_timeline();
+        let spans = timeline.spans(Timestamp::MIN..Timestamp::MAX);
+        let changes = spans.map(|(span, state)| match state {
+            State::Degraded if !component.show_warnings => (span.start, State::Up),
+            State::Down if is_brief(&span) => (span.start, State::Up),
+            _ => (span.start, state),
+        });
+        changes.collect()
+    }
+
+    /// Visitors see an outage after `outage_delay`. They see it at once if it outlasts a maintenance
+    /// window, or continues an earlier outage.
+    fn is_outage_public(&self, outage: Range<Timestamp>, outage_delay: TimeDelta) -> bool {
+        let Range { start, end } = outage;
+        let previous_state = self.history.verdicts.state_at(start - TimeDelta::MILLISECOND);
+        end - start >= outage_delay
+            || self.history.maintenance.iter().any(|window| (start..=end).contains(&window.end))
+            || matches!(previous_state, State::Down | State::Unresolved)
+    }
+
+    fn public_state(
+        &self,
+        component: &Component,
+        outage_delay: TimeDelta,
+        now: Timestamp,
+    ) -> PublicState {
         if self.is_paused {
             return PublicState::Paused;
         }
@@ -97,7 +137,7 @@ impl StatusMonitorData {
         }
 
         let state = match self.verdict {
-            Verdict::Down => self.outage_state(outage_delay, now),
+            Verdict::Down => self.outage_state(component, outage_delay, now),
             _ => self.state_without_outage(now),
         };
         let is_partial = self.evaluation.as_ref().is_some_and(Evaluation::is_partial_failure);
@@ -151,9 +191,13 @@ impl StatusMonitorData {
 
     /// Returns the state to show visitors while the monitor is down.
     ///
-    /// For `outage_delay` after an outage starts, the page keeps showing the previous state. This
-    /// delay is skipped if a maintenance window ended during the outage.
-    fn outage_state(&self, outage_delay: TimeDelta, now: Timestamp) -> PublicState {
+    /// For `outage_delay` after an outage starts, the page keeps showing the previous state.
+    fn outage_state(
+        &self,
+        component: &Component,
+        outage_delay: TimeDelta,
+        now: Timestamp,
+    ) -> PublicState {
         let outages =
             self.open_incidents.iter().filter(|incident| incident.verdict == Verdict::Down);
         let opened_at = outages.clone().map(|incident| incident.opened_at).min();
@@ -162,16 +206,18 @@ impl StatusMonitorData {
             self.history.verdicts.outages(start - TimeDelta::MILLISECOND..start).next();
         let start = recorded_outage.map_or(start, |outage| outage.start);
 
-        let outlasted_maintenance =
-            self.history.maintenance.iter().any(|window| (start..=now).contains(&window.end));
-        if outlasted_maintenance || now - start >= outage_delay {
+        if self.is_outage_public(start..now, outage_delay) {
             return PublicState::Down;
         }
 
         let before_outage = start - TimeDelta::MILLISECOND;
+        let is_warning = |incident: &Incident| {
+            (incident.track, incident.verdict) == (Track::Verdict, Verdict::Degraded)
+                && !incident.is_visible()
+        };
+        let hides_warning = !component.show_warnings && self.open_incidents.iter().any(is_warning);
         match self.history.verdicts.state_at(before_outage) {
-            State::Down | State::Unresolved => PublicState::Down,
-            State::Degraded => PublicState::Degraded,
+            State::Degraded if !hides_warning => PublicState::Degraded,
             // The page had no data until late results filled the gap, and they mustn't turn it green.
             _ if opened_at.is_some_and(|at| at - start >= LATE_DETECTION) => {
                 PublicState::Unresolved

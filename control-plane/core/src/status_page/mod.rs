@@ -42,7 +42,7 @@ pub use scheduling::{DeliveryLimits, PageKey};
 pub use snapshot::{
     ComponentState, ComponentStatus, DailyUptime, HISTORY_DAYS, PageSnapshot, build_snapshot,
 };
-pub use subscriber::{SubscriberKind, build_post_email, find_update};
+pub use subscriber::{SubscriberCounts, SubscriberKind, build_post_email, find_update};
 
 use crate::notification::suppression::validate_single_line;
 use hyperverge_protocol::problem::FieldProblem;

@@ -2,7 +2,7 @@
 
 use super::validate_line;
 use crate::ids::StatusPostId;
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 pub const MAX_UPDATES: usize = 200;
 /// Maximum length of an update's text.
 pub const MAX_UPDATE_CHARS: usize = 4_000;
+/// Maximum amount by which a client's clock may run ahead.
+const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_mins(1);
 
 /// An announcement of an incident or of scheduled maintenance.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -165,12 +167,34 @@ impl Post {
     pub fn is_in_progress(&self, now: Timestamp) -> bool {
         let started_manually =
             self.updates.iter().any(|update| update.state == PostState::InProgress);
-        self.ended_at(now).is_none() && (self.starts_at <= now || started_manually)
+        let has_started = self.kind == PostKind::Incident || self.starts_at <= now;
+        self.ended_at(now).is_none() && (has_started || started_manually)
     }
 
     /// Returns when the post was last updated.
     pub fn updated_at(&self) -> Timestamp {
         self.updates.last().map_or(self.starts_at, |update| update.at)
+    }
+
+    /// Rejects future times, because incidents and updates take effect as soon as they are posted.
+    /// The times that `stored` already has are allowed.
+    pub fn validate_times(&self, stored: Option<&Self>, now: Timestamp) -> Vec<FieldProblem> {
+        let mut problems = Vec::new();
+        let is_stored_start = stored.is_some_and(|stored| stored.starts_at == self.starts_at);
+        if self.kind == PostKind::Incident
+            && !is_stored_start
+            && self.starts_at > now + MAX_CLOCK_SKEW
+        {
+            let rule =
+                "must not be in the future; to announce downtime, post scheduled maintenance";
+            problems.push(FieldProblem::new("starts_at", rule));
+        }
+        for (index, update) in self.updates.iter().enumerate() {
+            if !stored.is_some_and(|stored| stored.updates.iter().any(|old| old.at == update.at)) {
+                problems.extend(update.validate_time(&format!("updates[{index}]."), now));
+            }
+        }
+        problems
     }
 
     /// Returns all validation errors.
@@ -209,6 +233,12 @@ impl Update {
             (PostKind::Maintenance, PostState::Resolved) => "Completed",
             (_, state) => state.label(),
         }
+    }
+
+    /// Returns an error if the update is dated in the future.
+    pub fn validate_time(&self, field_prefix: &str, now: Timestamp) -> Option<FieldProblem> {
+        (self.at > now + MAX_CLOCK_SKEW)
+            .then(|| FieldProblem::new(format!("{field_prefix}at"), "must not be in the future"))
     }
 
     /// Returns all validation errors for an update on a post of the given `kind`.

@@ -5,7 +5,7 @@ use super::{
     Component, ComponentStateOverride, Impact, Post, PostKind, StatusMonitorData, StatusPage,
 };
 use crate::time::{TimeDelta, Timestamp};
-use crate::uptime::{ManualCorrection, MonitorHistory, State, TimeSpent, Timeline};
+use crate::uptime::{ManualCorrection, MonitorHistory, State, Timeline};
 use crate::words::string_enum;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -145,8 +145,8 @@ pub fn build_snapshot(
         let live_monitors: Vec<&StatusMonitorData> =
             all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
 
-        let monitored_state =
-            component_state(component, &live_monitors, page.appearance.outage_delay(), now);
+        let outage_delay = page.appearance.outage_delay();
+        let monitored_state = component_state(component, &live_monitors, outage_delay, now);
         let state = displayed_state(component, monitored_state, &active_posts);
 
         let [corrected_timeline, measured_timeline] =
@@ -157,19 +157,25 @@ pub fn build_snapshot(
                     ))
                 },
             );
-        let time_spent = |range| corrected_timeline.time_spent(range);
+        let public_timeline = Timeline::merge_worst(&Vec::from_iter(
+            all_monitors
+                .iter()
+                .map(|monitor| monitor.public_timeline(component, outage_delay, now)),
+        ));
         let first_day_start = now.floor(DAY) - (HISTORY_DAYS - 1) * DAY;
         let day_starts = (0..HISTORY_DAYS).map(|day| first_day_start + day * DAY);
 
         ComponentStatus {
             name: component.name.clone(),
             state,
-            uptime: time_spent(first_day_start..now).uptime(),
+            uptime: corrected_timeline.time_spent(first_day_start..now).uptime(),
             uptime_since: first_data_at(&corrected_timeline, first_day_start..now),
             measured_uptime: measured_timeline.time_spent(first_day_start..now).uptime(),
             corrections: corrections_since(&all_monitors, first_day_start),
             days: day_starts
-                .map(|at| daily_uptime(at, time_spent(at..(at + DAY).min(now))))
+                .map(|at| {
+                    daily_uptime(at..(at + DAY).min(now), &corrected_timeline, &public_timeline)
+                })
                 .collect(),
         }
     };
@@ -241,7 +247,11 @@ fn corrections_since(monitors: &[&StatusMonitorData], since: Timestamp) -> Vec<M
     sorted.into_values().cloned().collect()
 }
 
-fn daily_uptime(starts_at: Timestamp, time: TimeSpent) -> DailyUptime {
+/// `public` decides whether the day is marked. A marked day reports all of its downtime, so that it
+/// agrees with history and reports.
+fn daily_uptime(day: Range<Timestamp>, corrected: &Timeline, public: &Timeline) -> DailyUptime {
+    let time = corrected.time_spent(day.clone());
+    let public_time = public.time_spent(day.clone());
     let known_time = time.known_time();
     let fraction = |duration: TimeDelta| {
         if known_time > TimeDelta::ZERO {
@@ -251,10 +261,10 @@ fn daily_uptime(starts_at: Timestamp, time: TimeSpent) -> DailyUptime {
         }
     };
     DailyUptime {
-        starts_at,
+        starts_at: day.start,
         is_unknown: known_time + time.maintenance == TimeDelta::ZERO,
-        down_fraction: fraction(time.down),
-        degraded_fraction: fraction(time.degraded),
+        down_fraction: if public_time.down > TimeDelta::ZERO { fraction(time.down) } else { 0.0 },
+        degraded_fraction: fraction(public_time.degraded),
     }
 }
 
@@ -634,6 +644,23 @@ mod tests {
             let mut down_monitor = monitor_with_verdict(Verdict::Down, NOW - ms(35_000));
             down_monitor.history.maintenance.push(NOW - DAY..end);
             assert_eq!(component_state(&Component::default(), &[&down_monitor], DELAY, NOW), state);
+        }
+    }
+
+    #[test]
+    fn uptime_bar_hides_warnings_and_brief_outages() {
+        let mut page = test_page(ComponentStateOverride::Automatic);
+        for (verdict, age, show_warnings, expected) in [
+            (Verdict::Down, ms(119_999), false, (false, false)),
+            (Verdict::Down, DELAY, false, (true, false)),
+            (Verdict::Degraded, DELAY, false, (false, false)),
+            (Verdict::Degraded, DELAY, true, (false, true)),
+        ] {
+            page.groups[0].components[0].show_warnings = show_warnings;
+            let monitor = monitor_with_verdict(verdict, NOW - age);
+            let today = snapshot_with(&page, monitor, Vec::new()).groups[0].1[0].days[89];
+            let marks = (today.down_fraction > 0.0, today.degraded_fraction > 0.0);
+            assert_eq!(marks, expected, "{verdict:?} for {age:?}");
         }
     }
 

@@ -5,9 +5,19 @@ use crate::notification::{Fact, Message, check_webhook_url, is_email_address};
 use crate::time::Timestamp;
 use crate::time_text::format_utc;
 use crate::words::string_enum;
+use serde::{Deserialize, Serialize};
 
 /// Maximum length of a subscriber's webhook URL.
 const MAX_WEBHOOK_URL_LEN: usize = 1_000;
+
+/// The number of subscribers to a status page.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct SubscriberCounts {
+    pub total: i64,
+    /// The number of subscribers whose latest notification could not be delivered.
+    pub failing: i64,
+}
 
 /// How posts are delivered to a subscriber.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

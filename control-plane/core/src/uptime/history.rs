@@ -3,7 +3,7 @@
 use super::{State, Timeline};
 use crate::correlation::FAILURE_RATE;
 use crate::ids::{CorrectionId, IncidentId};
-use crate::time::Timestamp;
+use crate::time::{TimeDelta, Timestamp};
 use crate::words::string_enum;
 use std::ops::Range;
 
@@ -103,10 +103,19 @@ impl MonitorHistory {
     pub fn corrected_timeline(&self) -> Timeline {
         let manual_outages =
             Timeline::from_ranges(&self.correction_ranges(CorrectionKind::Outage), State::Down);
-        let excluded_ranges = self.correction_ranges(CorrectionKind::Exclude);
-        self.measured_timeline()
-            .overlay(&excluded_ranges, State::Excluded)
-            .zip_with(&manual_outages, Ord::max)
+        let measured = self.measured_timeline();
+        let mut excluded_ranges = self.correction_ranges(CorrectionKind::Exclude);
+        // Users copy an outage's times in whole seconds, which would leave its last milliseconds.
+        for range in &mut excluded_ranges {
+            let last_instant = range.end - TimeDelta::MILLISECOND..range.end;
+            if let Some((outage, State::Down | State::PartlyDown(_))) =
+                measured.spans(last_instant).next()
+                && outage.end.floor(TimeDelta::from_secs(1)) == range.end
+            {
+                range.end = outage.end;
+            }
+        }
+        measured.overlay(&excluded_ranges, State::Excluded).zip_with(&manual_outages, Ord::max)
     }
 
     /// Returns `true` if the monitor was down or degraded at any time in `range`.

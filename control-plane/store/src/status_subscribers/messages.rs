@@ -57,6 +57,17 @@ pub async fn enqueue_update(
     tx.execute(SQL, values).await.map(drop)
 }
 
+/// Counts the queued messages of each post that has any.
+pub async fn count_queued(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+) -> Result<BTreeMap<StatusPostId, i64>, StoreError> {
+    const SQL: &str = "SELECT post_id, COUNT(*) AS found FROM status_letters
+        WHERE organisation_id = $1 GROUP BY post_id";
+    let read = |row: &Row| Ok((row.get("post_id")?, row.get("found")?));
+    Ok(tx.fetch_as(SQL, params![organisation_id], read).await?.into_iter().collect())
+}
+
 /// Returns the pages with due messages in `queue`, most overdue first.
 pub async fn list_due_pages(
     tx: &mut Tx,
@@ -153,19 +164,24 @@ pub async fn finish_attempt(
     tx.execute(sql, values).await.map(drop)
 }
 
-/// Moves a subscriber and their messages into or out of the failing queue. Returns `true` if the
-/// queue changed.
+/// Moves a subscriber and their messages into the failing queue if there is an `error`, and
+/// otherwise out of it. Returns `true` if the queue changed.
 pub async fn set_failing(
     tx: &mut Tx,
     subscriber: &Subscriber,
-    is_failing: bool,
+    error: Option<&str>,
 ) -> Result<bool, StoreError> {
+    const UPDATE_ERROR: &str =
+        "UPDATE status_subscribers SET last_error = $3 WHERE organisation_id = $1 AND id = $2";
     const UPDATE_SUBSCRIBER: &str = "UPDATE status_subscribers SET is_failing = $3
         WHERE organisation_id = $1 AND id = $2 AND is_failing <> $3";
     const UPDATE_MESSAGES: &str = "UPDATE status_letters SET is_failing = $3
         WHERE organisation_id = $1 AND subscriber_id = $2";
 
-    let values = params![subscriber.organisation_id, subscriber.id, is_failing];
+    if let Some(error) = error {
+        tx.execute(UPDATE_ERROR, params![subscriber.organisation_id, subscriber.id, error]).await?;
+    }
+    let values = params![subscriber.organisation_id, subscriber.id, error.is_some()];
     let has_changed = tx.execute(UPDATE_SUBSCRIBER, values.clone()).await? > 0;
     if has_changed {
         tx.execute(UPDATE_MESSAGES, values).await?;

@@ -4,7 +4,8 @@
 mod messages;
 
 pub use messages::{
-    Queue, QueuedUpdate, claim, enqueue_update, finish_attempt, list_due_pages, set_failing,
+    Queue, QueuedUpdate, claim, count_queued, enqueue_update, finish_attempt, list_due_pages,
+    set_failing,
 };
 
 use super::{Row, StoreError, Tx, Value};
@@ -12,8 +13,9 @@ use crate::{damage, from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, StatusPageId, SubscriberId};
 use hyperverge_control_core::secrets::MARKER;
-use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_core::status_page::{SubscriberCounts, SubscriberKind};
 use hyperverge_control_core::time::Timestamp;
+use std::collections::BTreeMap;
 
 /// A confirmed subscriber to a status page.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,32 +81,54 @@ pub async fn reencrypt_all(
     }
 }
 
-/// Returns the number of subscribers to a page.
+/// Counts the subscribers of each of the given pages that has any.
 pub async fn count(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    page_id: StatusPageId,
-) -> Result<i64, StoreError> {
-    const SQL: &str = "SELECT COUNT(*) AS found FROM status_subscribers
-        WHERE organisation_id = $1 AND page_id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, page_id]).await?;
-    row.map_or(Ok(0), |row| row.get("found"))
+    pages: Vec<StatusPageId>,
+) -> Result<BTreeMap<StatusPageId, SubscriberCounts>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT page_id, COUNT(*) AS total,
+            COUNT(*) FILTER (WHERE is_failing) AS failing
+        FROM status_subscribers WHERE organisation_id = $1 AND page_id ", uuids "$2", " GROUP BY page_id");
+    let read = |row: &Row| {
+        Ok((
+            row.get("page_id")?,
+            SubscriberCounts { total: row.get("total")?, failing: row.get("failing")? },
+        ))
+    };
+    Ok(tx.fetch_as(sql, params![organisation_id, pages], read).await?.into_iter().collect())
 }
 
-/// Returns up to `limit` subscribers with their status page names, oldest first, starting after
-/// `cursor`.
+/// A subscriber, with the details that only lists show.
+#[derive(Debug)]
+pub struct ListedSubscriber {
+    pub subscriber: Subscriber,
+    pub page_name: String,
+    /// Why the latest delivery failed, if it did.
+    pub last_error: Option<String>,
+}
+
+/// Returns up to `limit` subscribers, oldest first, starting after `cursor`.
 pub async fn list_page(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
     cursor: Option<SubscriberId>,
     limit: i64,
-) -> Result<Vec<(Subscriber, String)>, StoreError> {
-    const SQL: &str = "SELECT s.*, p.name AS page FROM status_subscribers s
+) -> Result<Vec<ListedSubscriber>, StoreError> {
+    const SQL: &str = "SELECT s.*, p.name AS page_name,
+            CASE WHEN s.is_failing THEN COALESCE(s.last_error, 'the delivery failed') END AS failure
+        FROM status_subscribers s
         JOIN status_pages p ON p.organisation_id = s.organisation_id AND p.id = s.page_id
         WHERE s.organisation_id = $1 AND s.id > $2 ORDER BY s.id LIMIT $3";
     let values = params![organisation_id, cursor.unwrap_or(SubscriberId::nil()), limit];
-    tx.fetch_as(SQL, values, |row| Ok((subscriber_from_row(keys, row)?, row.get("page")?))).await
+    let read = |row: &Row| {
+        Ok(from_row!(row => ListedSubscriber {
+            get: page_name, last_error = "failure";
+            .. subscriber: subscriber_from_row(keys, row)?,
+        }))
+    };
+    tx.fetch_as(SQL, values, read).await
 }
 
 /// Deletes a subscriber and their pending messages. Returns their page, if they existed.
@@ -113,13 +137,37 @@ pub async fn remove(
     organisation_id: OrganisationId,
     id: SubscriberId,
 ) -> Result<Option<StatusPageId>, StoreError> {
+    const RECORD_REMOVAL: &str =
+        "INSERT INTO status_unsubscribes (organisation_id, address_hash, removed_at)
+        SELECT organisation_id, address_hash, $3 FROM status_subscribers
+        WHERE organisation_id = $1 AND id = $2
+        ON CONFLICT (organisation_id, address_hash) DO UPDATE SET removed_at = excluded.removed_at";
     const DELETE_MESSAGES: &str =
         "DELETE FROM status_letters WHERE organisation_id = $1 AND subscriber_id = $2";
     const DELETE_SUBSCRIBER: &str =
         "DELETE FROM status_subscribers WHERE organisation_id = $1 AND id = $2 RETURNING page_id";
+    let now = tx.now().await?;
+    tx.execute(RECORD_REMOVAL, params![organisation_id, id, now]).await?;
     tx.execute(DELETE_MESSAGES, params![organisation_id, id]).await?;
     tx.fetch_optional_as(DELETE_SUBSCRIBER, params![organisation_id, id], |row| row.get("page_id"))
         .await
+}
+
+/// Returns when an address was last removed from a page, if that was in the past two days.
+pub async fn find_removal(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation_id: OrganisationId,
+    page_id: StatusPageId,
+    address: &str,
+) -> Result<Option<Timestamp>, StoreError> {
+    const SQL: &str = "SELECT removed_at FROM status_unsubscribes WHERE organisation_id = $1 AND address_hash = $2";
+    let values = params![organisation_id, hash_address(keys, page_id, address)];
+    tx.fetch_optional_as(SQL, values, |row| row.get("removed_at")).await
+}
+
+fn hash_address(keys: &Keys, page_id: StatusPageId, address: &str) -> String {
+    hex::encode(keys.keyed_hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes()))
 }
 
 /// Decrypts the address in a subscriber row, returning `None` on failure.
@@ -132,12 +180,11 @@ pub fn decrypt_address(keys: &Keys, row: &Row) -> Option<String> {
 /// Returns the values for the `organisation_id`, `id`, `address_hash` and `sealed_address` columns.
 fn encrypted_address_params(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
     let Subscriber { organisation_id, id, page_id, address, .. } = subscriber;
-    let hash = keys.keyed_hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes());
     let context = address_encryption_context(*organisation_id, *id);
     params![
         organisation_id,
         id,
-        hex::encode(hash),
+        hash_address(keys, *page_id, address),
         keys.encrypt(context.as_bytes(), address.as_bytes())
     ]
 }

@@ -40,7 +40,7 @@ const INSERT_JOB_LOG: &str =
 const INSERT_PAGE: &str = "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision, created_at, updated_at)
     VALUES ($1, $2, $3, '', TRUE, '[]', 1, 1, 1)";
 const INSERT_SUBSCRIBER: &str =
-    "INSERT INTO status_subscribers VALUES ($1, $2, $2, 'webhook', $3, 1, NULL, FALSE)";
+    "INSERT INTO status_subscribers VALUES ($1, $2, $2, 'webhook', $3, 1, NULL, FALSE, NULL)";
 const INSERT_REGION_STATE: &str =
     "INSERT INTO region_states (organisation_id, monitor_id, region_id, revision, state, since,
     failures, successes, newest_slot, message) VALUES ($1, $2, $2, 1, 'down', 1, 1, 0, 1, $3)";
@@ -170,7 +170,7 @@ async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
         );
         let subscribers =
             status_subscribers::list_page(&mut tx, &keys, organisation, None, 9).await;
-        assert_eq!(subscribers.unwrap()[0].0.address, WEBHOOK_URL);
+        assert_eq!(subscribers.unwrap()[0].subscriber.address, WEBHOOK_URL);
     })
     .await;
 }

@@ -18,7 +18,7 @@ use hyperverge_control_core::status_page::SubscriberKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::throttle::AttemptOrigin;
 use hyperverge_control_services::notify::{
-    PendingSubscription, UnsubscribeTicket, send_confirmation_request,
+    PendingSubscription, SubscribeError, UnsubscribeTicket, send_confirmation_request,
 };
 use hyperverge_control_store::status_pages::{self, StoredPage};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
@@ -172,7 +172,13 @@ async fn subscribe(
             .await
     {
         warn!(page = name, why = error.to_string(), "failed to send a subscription confirmation");
-        let message = "We couldn't send the confirmation. Check the address, or try again later.";
+        let message = if kind == SubscriberKind::Webhook
+            || matches!(error, SubscribeError::Rejected(_))
+        {
+            "We couldn't send the confirmation. Check the address, or try again later."
+        } else {
+            "This status page can't send email at the moment. Try again later, or use its Atom feed."
+        };
         return Ok(error_page(StatusCode::BAD_GATEWAY, message));
     }
 
@@ -188,8 +194,8 @@ async fn subscribe(
     Ok(message_page(StatusCode::OK, title, text, &format!("../{name}")))
 }
 
-/// Resolves a confirmation link, if it is for this page and still valid. Changing the page's
-/// password invalidates earlier links.
+/// Resolves a confirmation link, if it is for this page and still valid. Unsubscribing or
+/// changing the page's password invalidates earlier links.
 async fn resolve_confirmation_link(
     api: &Api,
     visitor: &Visitor,
@@ -198,14 +204,19 @@ async fn resolve_confirmation_link(
     let Some(subscription) = PendingSubscription::decrypt(&api.shared.keys, token) else {
         return Ok(None);
     };
-    let published_page = find_page(api, visitor, name).await?;
-    let matching_page = published_page.filter(|(_, stored_page)| {
-        let password_set_at = stored_page.page.password.as_ref().map(|password| password.set_at);
-        stored_page.id == subscription.page
-            && clock::wall() < subscription.expires_at
-            && password_set_at <= Some(subscription.expires_at - link_ttl())
-    });
-    Ok(matching_page.map(|(organisation, page)| (organisation, page, subscription)))
+    let Some((organisation, stored_page)) = find_page(api, visitor, name).await? else {
+        return Ok(None);
+    };
+    let PendingSubscription { page, address, expires_at } = &subscription;
+    let mut tx = api.shared.store.read().await?;
+    let keys = &api.shared.keys;
+    let removed_at =
+        status_subscribers::find_removal(&mut tx, keys, organisation, *page, address).await?;
+    let password_set_at = stored_page.page.password.as_ref().map(|password| password.set_at);
+    let is_valid = stored_page.id == *page
+        && clock::wall() < *expires_at
+        && password_set_at.max(removed_at) <= Some(*expires_at - link_ttl());
+    Ok(is_valid.then_some((organisation, stored_page, subscription)))
 }
 
 async fn show_confirmation(
@@ -242,9 +253,8 @@ async fn confirm(
 
     let page_path = page_path_from_link(&stored_page.page.name);
     let mut tx = api.shared.store.begin().await?;
-    if status_subscribers::count(&mut tx, organisation_id, stored_page.id).await?
-        >= MAX_STATUS_SUBSCRIBERS
-    {
+    let counts = status_subscribers::count(&mut tx, organisation_id, vec![stored_page.id]).await?;
+    if counts.values().any(|counts| counts.total >= MAX_STATUS_SUBSCRIBERS) {
         let text = "This status page has reached its subscriber limit. Use its Atom feed instead.";
         return Ok(message_page(StatusCode::CONFLICT, "Unable to subscribe", text, &page_path));
     }
@@ -280,9 +290,16 @@ async fn unsubscribe(
         return Ok(expired_page(&name));
     };
     let mut tx = api.shared.store.begin().await?;
-    // Unsubscribing is idempotent.
-    status_subscribers::remove(&mut tx, ticket.organisation, ticket.subscriber).await?;
+    let page = status_subscribers::remove(&mut tx, ticket.organisation, ticket.subscriber).await?;
     tx.commit().await?;
-    let text = "You will no longer receive updates from this status page.";
-    Ok(message_page(StatusCode::OK, "You are unsubscribed", text, &page_path_from_link(&name)))
+    let (title, text) = match page {
+        Some(_) => {
+            ("You are unsubscribed", "You will no longer receive updates from this status page.")
+        }
+        None => (
+            "This subscription has already ended",
+            "If you subscribed again later, use the link in a more recent update.",
+        ),
+    };
+    Ok(message_page(StatusCode::OK, title, text, &page_path_from_link(&name)))
 }

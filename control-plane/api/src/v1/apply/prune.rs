@@ -158,7 +158,9 @@ async fn delete_replaceable(
         let page_id = StatusPageId::from_uuid(id);
         status_pages::STATUS_PAGES.lock(ctx.tx, ctx.organisation, page_id).await?;
         let posts = status_pages::count_written_posts(ctx.tx, ctx.organisation, page_id).await?;
-        let subscribers = status_subscribers::count(ctx.tx, ctx.organisation, page_id).await?;
+        let subscribers =
+            status_subscribers::count(ctx.tx, ctx.organisation, vec![page_id]).await?;
+        let subscribers = subscribers.get(&page_id).map_or(0, |counts| counts.total);
         if posts + subscribers > 0 {
             return Err(Problem::conflict(format!(
                 "its posts ({posts}) and subscribers ({subscribers}) would be lost; if you renamed \

@@ -1,5 +1,6 @@
 //! Endpoints for maintenance windows, which suppress notifications during scheduled maintenance.
 
+mod end_occurrence;
 mod replace;
 
 pub(super) use replace::{has_expired, has_same_schedule};
@@ -18,6 +19,7 @@ use hyperverge_control_store::suppressions::find_unfinished_windows;
 use hyperverge_control_store::{Value, names, params};
 use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 pub(crate) const KIND: Kind = Kind {
     audit_kind: "maintenance-window",
@@ -35,6 +37,7 @@ pub(crate) const KIND: Kind = Kind {
         "state",
         "unknown_monitors",
         "next_starts_at",
+        "next_ends_at",
     ],
     after_commit: |api| api.shared.wake_signals.correlator.notify_one(),
     ..Kind::new("/maintenance-windows", "maintenance window", "notification")
@@ -65,10 +68,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         )
         .delete(
             "end_maintenance_window",
-            "Ends a maintenance window immediately. The window remains listed as a record of \
-             why notifications were suppressed.",
+            "Ends a maintenance window immediately, including all future occurrences. The window \
+             remains listed as a record of why notifications were suppressed.",
         )
         .into_router()
+        .routes(routes!(end_occurrence::end_occurrence))
 }
 
 impl SuppressionView for types::MaintenanceWindow {
@@ -78,8 +82,11 @@ impl SuppressionView for types::MaintenanceWindow {
     const SUPPRESSION_KIND: SuppressionKind = SuppressionKind::Maintenance;
 
     fn new(name: String, common_fields: types::Suppression, extras: KindSpecificFields) -> Self {
-        let KindSpecificFields { repeats, next_starts_at, .. } = extras;
-        Self { name, shared: common_fields, repeats: repeats.map(Into::into), next_starts_at }
+        let KindSpecificFields { repeats, next_occurrence, .. } = extras;
+        let (next_starts_at, next_ends_at) =
+            next_occurrence.map(|period| (period.start.into(), period.end.into())).unzip();
+        let repeats = repeats.map(Into::into);
+        Self { name, shared: common_fields, repeats, next_starts_at, next_ends_at }
     }
 
     fn common_fields(&self) -> &types::Suppression {

@@ -71,7 +71,8 @@ pub(in crate::v1) fn has_same_schedule(
     row: &StoredSuppression,
     new_window: &NewSuppression,
 ) -> bool {
-    let without_end = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
+    let without_end =
+        |repeats: Recurrence| Recurrence { until: NEVER, early_ends: Vec::new(), ..repeats };
     let repeats = new_window.repeats.clone().map(Recurrence::from).map(without_end);
     let stored_window = &row.suppression;
     let first_occurrence = first_period(new_window, repeats.as_ref(), row.created_at);

@@ -19,8 +19,9 @@ use hyperverge_control_core::time_text::format_utc;
 use hyperverge_control_store::{channels, routes};
 use serde_json::json;
 
-/// Puts a channel on call for a while, in place of the scheduled channel. To change or remove an
-/// override, update the route's `rotation.overrides`.
+/// Puts a channel on call for a while, in place of the scheduled channel. Overlapping overrides
+/// for the same channel are merged, unless they have the same start, in which case `until` sets the
+/// new end. To remove an override, update the route's `rotation.overrides`.
 #[utoipa::path(post, path = "/routes/{id}/overrides", tag = "notification", operation_id = "add_route_override",
     params(("id" = uuid::Uuid, Path, description = "The route ID")), request_body = types::NewOverride,
     responses((status = 200, body = types::Route), (status = 409, description = "The route has no rotation")))]

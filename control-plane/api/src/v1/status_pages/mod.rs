@@ -31,7 +31,7 @@ pub(super) const KIND: Kind = Kind {
     file_kind: "StatusPage",
     names: Some(&names::STATUS_PAGES),
     post_paths: &["preview"],
-    read_only_fields: &["source", "unknown_monitors", "password_changed_at"],
+    read_only_fields: &["source", "unknown_monitors", "password_changed_at", "subscribers"],
     kept_by_apply: &["title"],
     after_commit: |api| {
         api.shared.status_pages.invalidate();

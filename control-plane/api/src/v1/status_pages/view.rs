@@ -13,7 +13,9 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::status_page::{PagePassword, StatusPage, renamed_components};
 use hyperverge_control_store::status_pages::{self, STATUS_PAGES, StoredPage, former_names};
-use hyperverge_control_store::{StoreError, Table, monitors, organisations, references, regions};
+use hyperverge_control_store::{
+    StoreError, Table, monitors, organisations, references, regions, status_subscribers,
+};
 use hyperverge_protocol::json::merge_problems;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
@@ -30,7 +32,7 @@ impl Resource for types::StatusPage {
     }
 
     fn has_live_state(&self) -> bool {
-        self.source.is_some() || !self.unknown_monitors.is_empty()
+        self.source.is_some() || self.subscribers.is_some() || !self.unknown_monitors.is_empty()
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
@@ -41,10 +43,13 @@ impl Resource for types::StatusPage {
                 .await?;
         let is_unknown = |name: &String| !existing_monitors.contains_key(name);
         let owners = ctx.load_sources(Self::KIND, &rows).await?;
+        let ids = rows.iter().map(|row| row.id).collect();
+        let subscribers = status_subscribers::count(ctx.tx, ctx.organisation, ids).await?;
 
         let to_response = |row: StoredPage| Self {
             source: owners.get(&row.id).cloned(),
             id: row.id.as_uuid(),
+            subscribers: subscribers.get(&row.id).copied(),
             unknown_monitors: row.page.monitor_names().into_iter().filter(is_unknown).collect(),
             name: row.page.name,
             team: row.team,

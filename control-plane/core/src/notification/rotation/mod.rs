@@ -115,9 +115,9 @@ impl Rotation {
         self.parse_time(&entry.until).is_some_and(|until| until <= at)
     }
 
-    /// Adds an override, which by default lasts from `now` until the end of that shift. It replaces an
-    /// overlapping override for the same channel, and those that are too old to affect an escalation.
-    /// The result still needs validating.
+    /// Adds an override, which by default lasts from `now` until the end of that shift. It is merged with
+    /// overlapping overrides for the same channel, and only shortens an override whose start it repeats.
+    /// Overrides that are too old to affect an escalation are dropped. The result still needs validating.
     pub fn add_override(
         &mut self,
         channel: String,
@@ -130,6 +130,7 @@ impl Rotation {
                 |text| self.parse_time(text).ok_or(FieldProblem::new(field, INVALID_TIME_MESSAGE));
             text.map(parse).transpose()
         };
+        let has_explicit_end = until.is_some();
         let from = parse("from", from)?.unwrap_or(now.floor(TimeDelta::from_secs(1)));
         let until = parse("until", until)?
             .or_else(|| Schedule::new(self, |_| true)?.next_boundary(from))
@@ -137,20 +138,23 @@ impl Rotation {
             .ok_or(FieldProblem::new("until", "must be in the future, and later than `from`"))?;
 
         let cutoff = now - TimeDelta::from_std(MAX_FOLLOW_UP_DELAY.0);
-        let mut start = from;
+        let mut merged = from..until;
         let mut overrides = self.overrides().to_vec();
         overrides.retain(|entry| {
             let Some(period) = self.period(entry) else { return true };
             let is_replaced = entry.channel == channel && period.start < until && from < period.end;
-            if is_replaced && period.start <= now {
-                start = start.min(period.start);
+            if is_replaced {
+                let is_same_start = period.start.max(now) == from.max(now);
+                merged.start = merged.start.min(period.start);
+                if !(is_same_start && has_explicit_end) {
+                    merged.end = merged.end.max(period.end);
+                }
             }
             !is_replaced && period.end > cutoff
         });
         // With an offset, the override stays in place if the rotation's time zone changes.
-        let entry =
-            Override { channel, from: self.format_time(start), until: self.format_time(until) };
-        overrides.push(entry);
+        let [from, until] = [merged.start, merged.end].map(|time| self.format_time(time));
+        overrides.push(Override { channel, from, until });
         self.overrides = Some(overrides);
         Ok(())
     }

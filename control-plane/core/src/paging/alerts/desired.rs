@@ -29,7 +29,8 @@ impl AlertSnapshot {
             && !self.legacy_announcements.contains_key(&incident.id)
     }
 
-    pub(super) fn active_suppression(
+    /// Returns the longest silence or maintenance window that mutes the incident at `now`.
+    pub fn active_suppression(
         &self,
         incident: &Incident,
         now: Timestamp,

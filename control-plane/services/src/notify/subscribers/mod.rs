@@ -51,6 +51,9 @@ pub async fn send_confirmation_request(
     );
     let reason = match tokio::time::timeout(CHANNEL_TEST_TIMEOUT, send).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
+        Ok(AttemptResult::Rejected { error } | AttemptResult::Undeliverable { error }) => {
+            return Err(SubscribeError::Rejected(to_single_line(&error, MAX_DELIVERY_ERROR_CHARS)));
+        }
         Ok(result) => result.error().unwrap_or_default().to_owned(),
         Err(_) => return Err(SubscribeError::Timeout),
     };
@@ -124,9 +127,11 @@ async fn record_result(
     let now = tx.now().await?;
     let subscriber = &queued_update.subscriber;
     let is_gone = matches!(result, AttemptResult::Gone { .. });
-    let reason = result.error().unwrap_or_default().to_owned();
-    let is_failing = result != AttemptResult::Accepted;
-    let queue_changed = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
+    // Addresses are only stored encrypted, but a server may repeat one in its error.
+    let error = result.error().map(|error| error.replace(&subscriber.address, "<address>"));
+    let reason = error.map(|error| to_single_line(&error, MAX_DELIVERY_ERROR_CHARS));
+    let queue_changed =
+        status_subscribers::set_failing(&mut tx, subscriber, reason.as_deref()).await?;
 
     match plan_after_attempt(queued_update.attempts, false, result, now, &mut clock::rng())
         .next_step
@@ -166,4 +171,7 @@ pub enum SubscribeError {
     Timeout,
     #[error("{0}")]
     Delivery(String),
+    /// The failure is permanent, so the address may be wrong.
+    #[error("{0}")]
+    Rejected(String),
 }
