@@ -44,9 +44,12 @@ export const PHASE: Record<(typeof PHASES)[number], string> = {
 /** How many references a question lists. */
 const LISTED = 10;
 
+/** Ends the question before a resource is deleted, if the resource is managed as code. */
+export const recreatedBy = (source?: string | null): string => (source ? ` It is managed as code (${source}), so the next apply will create it again.` : "");
+
 /** What to ask before a monitor is deleted. */
-export function deletionQuestion(monitor: string, references: { kind: string; name: string }[]): string {
-  const question = `Delete ${monitor}? Its check results and incidents will be kept.`;
+export function deletionQuestion(monitor: string, references: { kind: string; name: string }[], source?: string | null): string {
+  const question = `Delete ${monitor}? Any open incident is resolved, with a notification. Its check results and incidents will be kept.${recreatedBy(source)}`;
   if (references.length === 0) return question;
   const line = ({ kind, name }: { kind: string; name: string }): string =>
     kind === "monitor" ? `monitor "${name}" (remove this dependency first)` : `${kind.replaceAll("-", " ")} "${name}"`;

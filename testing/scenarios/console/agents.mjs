@@ -25,6 +25,7 @@ await auditBothViewports(page, "agents");
 await selectListOption("region", "eu");
 await waitForListedHosts("probe-9,probe-10");
 await page.getByRole("button", { name: "Drain 2 selected" }).click();
+await page.getByRole("alertdialog").getByRole("button", { name: "Drain 2 selected" }).click();
 await page.getByText("draining, last seen").nth(1).waitFor(WAIT_OPTIONS);
 await selectListOption("version", "outdated");
 await waitForListedHosts("probe-10");

@@ -115,6 +115,7 @@ async function useSecretInMonitor(page) {
 
 async function useSecretInChannel(page) {
   await page.getByRole("link", { name: "Notifications" }).click();
+  await clickButton(page.getByRole("alertdialog"), "Discard changes");
   await page.getByText("Add a channel").click();
   await clickButton(page, "Slack webhook");
   await page.getByLabel("Name").fill("on-call");

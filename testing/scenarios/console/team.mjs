@@ -228,6 +228,11 @@ async function bulkEditMonitors(page) {
   await page.goto(`${BASE}/ui/`);
   for (const name of ["shop", "blog"]) await page.getByRole("checkbox", { name }).check();
   const toolbar = page.getByRole("group", { name: "Selected monitors" });
+  const submit = async () => {
+    await clickButton(toolbar, "Update 2 monitors");
+    await clickButton(page.getByRole("alertdialog"), "Update");
+    await toolbar.locator("form").waitFor({ state: "detached" });
+  };
   for (const [tab, label, text] of [
     ["Regions", "Check from", "eu-west"],
     ["Channels", "Notify", "managers, on-call"],
@@ -237,14 +242,15 @@ async function bulkEditMonitors(page) {
     await clickButton(toolbar, tab);
     await pickOption(toolbar, label, text);
     if (tab === "Channels") await auditBothViewports(page, "bulk");
-    await submitAndWaitForClose(toolbar.locator("form"), "Update 2 monitors");
+    await submit();
   }
 
   await clickButton(toolbar, "Edit…");
   await clickButton(toolbar, "Interval");
   await typeExamples(toolbar);
-  await submitAndWaitForClose(toolbar.locator("form"), "Update 2 monitors");
-  const { regions, notify, labels = {} } = await callApi("GET", "/monitors/blog");
+  await submit();
+  const { regions, notify, interval, labels = {} } = await callApi("GET", "/monitors/blog");
+  assert.notEqual(interval, "5m");
   assert.deepEqual([regions, notify, labels], [["eu-west"], ["managers", "on-call"], {}]);
 
   await submitAndWaitForClose(toolbar, "Delete", clickAndConfirm);
@@ -294,6 +300,7 @@ for (const [name, team] of [
     name,
     kind: "http",
     target: process.env.TARGET,
+    interval: "5m",
     labels: { team },
   });
 }

@@ -64,9 +64,7 @@ async function change(page, monitor) {
   await other.getByText("team:payments").first().waitFor(WAIT_OPTIONS);
   await page.getByLabel("Timeout").fill("900ms");
   await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("Someone else changed this monitor").waitFor(WAIT_OPTIONS);
-  await page.getByRole("button", { name: "Keep my changes" }).click();
-  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("link", { name: "Backtest" }).waitFor(WAIT_OPTIONS);
   // Both changes are there.
   await page.getByText("team:payments").first().waitFor(WAIT_OPTIONS);
   await page.getByRole("button", { name: "Silence for 1h" }).click();

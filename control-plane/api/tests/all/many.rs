@@ -69,7 +69,8 @@ async fn bulk_update_covers_over_a_thousand_monitors_and_their_exceptions() {
     let body = json!({ "select": { "labels": { "team": "web" } }, "change": { "interval": "5m" },
         "exceptions": [{ "ids": [get("m7").await["id"]], "change": { "interval": "7m" } }] });
     let response = app.request(Method::PATCH, "/api/v1/monitors", &token, body).await;
-    assert_eq!(response.assert_status(200).json(), json!({ "changed": 1_001, "refused": [] }));
+    let expected = json!({ "changed": 1_001, "refused": [], "managed": { "git": 1_001 } });
+    assert_eq!(response.assert_status(200).json(), expected);
     assert_eq!([&get("m7").await["interval"], &get("m1000").await["interval"]], ["7m", "5m"]);
 }
 

@@ -1,17 +1,27 @@
 // Updates many monitors at once, in batches that fit the API's request limit.
-import { timeoutExceedsInterval, excludeHeartbeats } from "../dashboard/bulk-interval";
 import { plural } from "../time";
-import { askNow, live } from "./board";
+import { askNow } from "./board";
 import { answer, api } from "./client";
-import type { FieldProblem } from "./types";
+import type { RefusedMonitor } from "./types";
 
 /** The default monitor limit. Many more IDs wouldn't fit into one request. */
 const MAX_MONITORS_PER_REQUEST = 10_000;
 const MAX_ERRORS_SHOWN = 3;
 
+type Change = Record<string, unknown>;
+
+export interface BulkUpdate {
+  ids: string[];
+  change: Change;
+  /** The monitors that get a different change. */
+  exception?: { ids: Set<string>; change: Change };
+}
+
 interface BulkUpdateResult {
   changed: number;
-  refused: { id: string; name: string; errors: FieldProblem[] }[];
+  refused: RefusedMonitor[];
+  /** The number of selected monitors that each source manages. */
+  managed: Record<string, number>;
 }
 
 /** The API finishes a request even if the page closes, but it never receives any later requests. */
@@ -25,20 +35,11 @@ async function confirmBeforeLeaving<T>(update: Promise<T>): Promise<T> {
   }
 }
 
-type Change = Record<string, unknown>;
-
-interface BulkUpdateOptions {
-  /** The monitors that get a different change. */
-  exception?: { ids: Set<string>; change: Change };
-  dry_run?: boolean;
-}
-
 async function patchInBatches(
-  ids: string[],
-  change: Change,
-  { exception, dry_run }: BulkUpdateOptions = {},
+  { ids, change, exception }: BulkUpdate,
+  dry_run: boolean,
 ): Promise<BulkUpdateResult> {
-  const outcome: BulkUpdateResult = { changed: 0, refused: [] };
+  const outcome: BulkUpdateResult = { changed: 0, refused: [], managed: Object.create(null) };
   for (let offset = 0; offset < ids.length; offset += MAX_MONITORS_PER_REQUEST) {
     const batch = ids.slice(offset, offset + MAX_MONITORS_PER_REQUEST);
     const { same = [], different = [] } = Object.groupBy(batch, (id) =>
@@ -47,61 +48,42 @@ async function patchInBatches(
     // The selection can't be empty, and an exception takes precedence over it.
     const select = { ids: same.length > 0 ? same : batch.slice(0, 1) };
     const exceptions = exception && [{ ids: different, change: exception.change }];
-    const result = await confirmBeforeLeaving(
-      answer(api.PATCH("/monitors", { body: { select, change, exceptions, dry_run } })),
+    const result = await answer(
+      api.PATCH("/monitors", { body: { select, change, exceptions, dry_run } }),
     );
     outcome.changed += result.changed;
     outcome.refused.push(...result.refused);
+    for (const [source, count] of Object.entries(result.managed ?? {})) {
+      outcome.managed[source] = (outcome.managed[source] ?? 0) + count;
+    }
   }
 
   return outcome;
 }
 
-function summariseOrThrow({ changed, refused }: BulkUpdateResult, notes: string[] = []): string {
-  askNow();
-  const summary = [`${plural(changed, "monitor")} updated.`, ...notes].join(" ");
-  const errorMessages = refused.map(
-    ({ name, errors }) =>
-      `${name}: ${errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join(", ")}`,
-  );
-  if (errorMessages.length > 0) {
-    throw new Error(
-      `${summary} ${errorMessages.length} could not be updated. ${errorMessages.slice(0, MAX_ERRORS_SHOWN).join("; ")}`,
+export function describeRefusals(refused: RefusedMonitor[]): string {
+  const reasons = refused
+    .slice(0, MAX_ERRORS_SHOWN)
+    .map(
+      ({ name, errors }) =>
+        `${name}: ${errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join(", ")}`,
     );
-  }
-  return summary;
+  return `${plural(refused.length, "monitor")} cannot be updated. ${reasons.join("; ")}`;
 }
+
+/** Returns what `updateMonitors` would do, without changing anything. */
+export const previewUpdate = (update: BulkUpdate): Promise<BulkUpdateResult> =>
+  patchInBatches(update, true);
 
 /**
  * Returns a summary message. If the API rejects some monitors, this function updates the others and
  * then throws.
  */
-export const updateMonitors = async (
-  ids: string[],
-  change: Record<string, unknown>,
-): Promise<string> => summariseOrThrow(await patchInBatches(ids, change));
+export async function updateMonitors(update: BulkUpdate): Promise<string> {
+  const { changed, refused } = await confirmBeforeLeaving(patchInBatches(update, false));
+  askNow();
 
-/**
- * Sets the check interval. If a monitor's timeout exceeds the new interval, the timeout is lowered
- * too. Heartbeat monitors are skipped.
- */
-export async function updateInterval(ids: string[], interval: string): Promise<string> {
-  const eligibleIds = excludeHeartbeats(ids, live.value?.items);
-  const preview = await patchInBatches(eligibleIds, { interval }, { dry_run: true });
-  const slowIds = new Set(preview.refused.filter(timeoutExceedsInterval).map(({ id }) => id));
-  const exception = { ids: slowIds, change: { interval, timeout: interval } };
-  const result = await patchInBatches(eligibleIds, { interval }, { exception });
-
-  const notes: string[] = [];
-  const reducedCount = slowIds.size - result.refused.filter(({ id }) => slowIds.has(id)).length;
-  if (reducedCount > 0) {
-    notes.push(`Reduced the timeout of ${plural(reducedCount, "monitor")} to match the interval.`);
-  }
-  if (eligibleIds.length < ids.length) {
-    notes.push(
-      `Skipped ${plural(ids.length - eligibleIds.length, "heartbeat monitor")}, because heartbeat schedules must be edited individually.`,
-    );
-  }
-
-  return summariseOrThrow(result, notes);
+  const summary = `${plural(changed, "monitor")} updated.`;
+  if (refused.length > 0) throw new Error(`${summary} ${describeRefusals(refused)}`);
+  return summary;
 }

@@ -2,14 +2,17 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { live } from "../api/board";
-import { updateInterval, updateMonitors } from "../api/bulk";
+import { updateMonitors } from "../api/bulk";
 import { hasRole } from "../api/me";
 import { plural } from "../time";
 import { Form, Tabs } from "../parts/form";
 import { TextField } from "../parts/inputs";
 import { Picker } from "../parts/picker";
 import { ChannelPicker, LabelPicker, RegionPicker } from "../parts/resource-pickers";
+import { formatLabels } from "../parts/picker-input";
 import { did } from "../parts/undo";
+import type { Selection } from "./bulk-selection";
+import { confirmAndUpdate, updateInterval } from "./bulk-update";
 
 const SETTING_TABS = [
   ["labels", "Labels"],
@@ -28,18 +31,44 @@ function snapshotLabels(ids: string[], names: string[]): () => Promise<void> {
   );
   return async () => {
     for (const [labels, monitorIds] of idsByLabels) {
-      await updateMonitors(monitorIds, { labels: Object.fromEntries(JSON.parse(labels)) });
+      const change = { labels: Object.fromEntries(JSON.parse(labels)) };
+      await updateMonitors({ ids: monitorIds, change });
     }
   };
 }
 
-export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): JSX.Element {
+interface BulkFormProps {
+  selection: Selection;
+  close: () => void;
+}
+
+export function BulkForm({ selection, close }: BulkFormProps): JSX.Element {
+  const { ids } = selection;
   const [setting, setSetting] = useState<(typeof SETTING_TABS)[number][0]>("labels");
   const [addedLabels, setAddedLabels] = useState<Record<string, string>>({});
   const [removedLabels, setRemovedLabels] = useState<string[]>([]);
   const [interval, setCheckInterval] = useState("");
   const [regions, setRegions] = useState<string[]>([]);
   const [notify, setNotify] = useState<string[]>([]);
+
+  const describeChange = (): string[] => {
+    if (setting === "regions") {
+      return [
+        `Replaces their regions with ${regions.join(", ") || "all regions except private ones"}.`,
+      ];
+    }
+    if (setting === "notify") {
+      return notify.length > 0
+        ? [`Replaces their channels with ${notify.join(", ")}.`]
+        : ["Removes their channels, so that only routes or default channels notify anyone."];
+    }
+    const added = formatLabels(addedLabels).join(", ");
+    return [
+      added && `Sets ${added}, replacing any other value.`,
+      removedLabels.length > 0 ? `Removes ${removedLabels.join(", ")}.` : "",
+      "Routes, silences, SLOs and status pages that select by label will follow the new labels.",
+    ];
+  };
 
   const handleSubmit = async (): Promise<void> => {
     const labels = {
@@ -50,8 +79,12 @@ export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): 
     const undo = setting === "labels" ? snapshotLabels(ids, Object.keys(labels)) : undefined;
     did(
       await (setting === "interval"
-        ? updateInterval(ids, interval)
-        : updateMonitors(ids, { [setting]: values[setting] })),
+        ? updateInterval(selection, interval)
+        : confirmAndUpdate(
+            selection,
+            { ids, change: { [setting]: values[setting] } },
+            { verb: "Update", consequences: describeChange() },
+          )),
       undo,
     );
     close();

@@ -7,12 +7,14 @@ import { mayEdit } from "../api/me";
 import { Action } from "../parts/form";
 import { Card } from "../parts/page";
 import { Time } from "../parts/time";
+import { useUnsavedGuard } from "../parts/unsaved";
 import type { Team } from "../auth/teams";
 import "./timeline.css";
 
 export function IncidentNotes({ id, team }: { id: string; team: Team }): JSX.Element {
   const { data, reload } = useLoad("/incidents/{id}/comments", { path: { id } }, 10);
   const [text, setText] = useState("");
+  const form = useUnsavedGuard<HTMLDivElement>(() => text.trim() !== "");
 
   const addNote = async (): Promise<void> => {
     await api.POST("/incidents/{id}/comments", { ...byId(id), body: { text } });
@@ -33,7 +35,7 @@ export function IncidentNotes({ id, team }: { id: string; team: Team }): JSX.Ele
         ))}
       </ul>
       {mayEdit(team) ? (
-        <div class="inline">
+        <div ref={form} class="inline">
           <textarea
             rows={2}
             aria-label="Note"

@@ -1,7 +1,7 @@
 // The form for creating or editing a maintenance window or silence.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { api, byId, now } from "../api/client";
+import { api, now } from "../api/client";
 import { defaultLabels } from "../api/me";
 import type { MaintenanceWindow, Matchers, Silence } from "../api/types";
 import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
@@ -10,6 +10,7 @@ import { Form, type Problems, Tabs } from "../parts/form";
 import { TextField, TimeField, TimeZoneField } from "../parts/inputs";
 import { MatchingMonitors, MonitorPicker, SelectorPicker } from "../parts/resource-pickers";
 import { RecurrenceFields, fromRecurrenceDraft, toRecurrenceDraft } from "./recurrence";
+import { useSaveEdit } from "../api/save-edit";
 
 const KIND_OPTIONS = [
   ["maintenance", "Maintenance"],
@@ -47,19 +48,22 @@ export function SuppressionForm({ existing, onDone }: SuppressionFormProps): JSX
     to: toDateTimeLocal(existing?.ends_at ?? now() + HOUR_MS, schedule.zone),
   }));
 
+  const saveEdit = useSaveEdit(
+    kind === "silence" ? "/silences/{id}" : "/maintenance-windows/{id}",
+    existing,
+  );
+
   const handleSubmit = async (): Promise<void> => {
     const commonFields = {
       matchers,
       starts_at: fromDateTimeLocal(from, existing?.starts_at, schedule.zone),
       ends_at: fromDateTimeLocal(to, existing?.ends_at, schedule.zone),
     };
-    const updateParams = existing && byId(existing.id, existing.revision);
     if (kind === "silence") {
-      await (updateParams
-        ? api.PATCH("/silences/{id}", {
-            ...updateParams,
-            body: { comment: text, ends_at: commonFields.ends_at },
-          })
+      await (existing
+        ? saveEdit({ comment: text, ends_at: commonFields.ends_at }, (request) =>
+            api.PATCH("/silences/{id}", request),
+          )
         : api.POST("/silences", { body: { ...commonFields, comment: text } }));
     } else {
       const body = {
@@ -67,8 +71,8 @@ export function SuppressionForm({ existing, onDone }: SuppressionFormProps): JSX
         name: text,
         repeats: fromRecurrenceDraft(schedule, storedRepeats),
       };
-      await (updateParams
-        ? api.POST("/maintenance-windows/{id}/replace", { ...updateParams, body })
+      await (existing
+        ? saveEdit(body, (request) => api.POST("/maintenance-windows/{id}/replace", request))
         : api.POST("/maintenance-windows", { body }));
     }
     onDone();

@@ -16,6 +16,7 @@ import {
   fieldPaths,
   getFieldValue,
   hasCustomValue,
+  isJsonEqual,
   setFieldValue,
   visibleFields,
 } from "./field";
@@ -82,6 +83,24 @@ function SectionFields({
       hasCustomValue(values, field) ||
       ruleOf(problems, fieldPaths(field)),
   );
+
+  // A choice such as the check type or the auth type removes the fields that don't apply to it. Until
+  // something else is edited, each new choice starts from the values before the first one.
+  const lastChoice = useRef<{ path: string; before: FormValues; after: FormValues } | null>(null);
+  const changeField = (field: FieldDefinition, value: unknown): void => {
+    if (field.control !== "select" || !field.set) {
+      change(setFieldValue(values, field, value));
+      return;
+    }
+
+    const last = lastChoice.current;
+    const before =
+      last?.path === field.path && isJsonEqual(last.after, values) ? last.before : values;
+    const isOriginal = isJsonEqual(getFieldValue(before, field), value);
+    const after = isOriginal ? before : setFieldValue(before, field, value);
+    lastChoice.current = { path: field.path, before, after };
+    change(after);
+  };
   if (fields.length === 0) return null;
 
   const content = (
@@ -99,7 +118,7 @@ function SectionFields({
               values={values}
               problems={problemsForField(problems, field, fields)}
               value={getFieldValue(values, field)}
-              change={(value) => change(setFieldValue(values, field, value))}
+              change={(value) => changeField(field, value)}
             />
           </div>
         ))}

@@ -1,9 +1,10 @@
 // The form for creating or editing a notification channel.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { answer, api, byId } from "../api/client";
+import { answer, api } from "../api/client";
 import { markRemoved } from "../api/merge-patch";
 import { defaultTeam, hasRole } from "../api/me";
+import { useSaveEdit } from "../api/save-edit";
 import {
   type Channel,
   type ChannelKind,
@@ -132,7 +133,7 @@ interface ChannelFormProps {
 }
 
 export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps): JSX.Element {
-  const [originalChannel, setOriginal] = useState(channel);
+  const saveEdit = useSaveEdit("/channels/{id}", channel);
 
   // The setup guide defaults to a webhook, because SMTP may not be configured yet.
   const [kind, setKind] = useState<ChannelKind>(
@@ -140,30 +141,13 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
       (isOnboarding ? "webhook" : "email"),
   );
   const [name, setName] = useState(channel?.name ?? (isOnboarding ? "on-call" : ""));
-  const [configInputs, setConfigInputs] = useState(() => textsOf(channel?.config ?? {}));
+  // Each type has its own settings, so credentials never reach the wrong service.
+  const [inputsByKind, changeInputs] = useDraft(() => ({ [kind]: textsOf(channel?.config ?? {}) }));
+  const configInputs = inputsByKind[kind] ?? {};
   const [reminderInterval, setReminderInterval] = useState(channel?.remind_every ?? "");
   const [zone, setZone] = useState(channel?.time_zone ?? "");
   const [options, changeOptions] = useDraft(() => getChannelOptions(channel));
   const [fallback, changeFallback] = useDraft(() => toFallbackDraft(channel));
-
-  // Someone else may change the channel while this form is open. If their change affects none of
-  // this form's fields, switch to the new revision. Saving then doesn't report a conflict.
-  const serialiseEditableFields = (version?: Channel): string =>
-    JSON.stringify([
-      version?.name,
-      version?.config,
-      version?.remind_every,
-      version?.time_zone,
-      version?.fallback,
-      getChannelOptions(version),
-    ]);
-
-  if (
-    channel?.revision !== originalChannel?.revision &&
-    serialiseEditableFields(channel) === serialiseEditableFields(originalChannel)
-  ) {
-    setOriginal(channel);
-  }
 
   const handleSubmit = async (): Promise<void> => {
     const body = {
@@ -174,17 +158,18 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
       fallback: toFallbackRequest(kind, fallback),
       ...options,
     };
-    if (!originalChannel)
-      return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
+    if (!channel) return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
 
-    await api.PATCH("/channels/{id}", {
-      ...byId(originalChannel.id, originalChannel.revision),
-      body: {
-        ...body,
-        config: markRemoved(originalChannel.config, body.config),
-        fallback: markRemoved(originalChannel.fallback, body.fallback),
-      },
-    });
+    await saveEdit(body, ({ body: edit, ...request }, stored) =>
+      api.PATCH("/channels/{id}", {
+        ...request,
+        body: {
+          ...edit,
+          config: markRemoved(stored.config, edit.config),
+          fallback: markRemoved(stored.fallback, edit.fallback),
+        },
+      }),
+    );
     close();
   };
 
@@ -208,16 +193,7 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
       {(problems) => (
         <>
           <ManagedAsCodeNotice source={channel?.source} />
-          {/* Clear the settings when the type changes, so credentials never reach the wrong service. */}
-          {!channel && (
-            <ChannelKindPicker
-              value={kind}
-              onSelect={(newKind) => {
-                if (newKind !== kind) setConfigInputs({});
-                setKind(newKind);
-              }}
-            />
-          )}
+          {!channel && <ChannelKindPicker value={kind} onSelect={setKind} />}
           {kind === "email" && <SmtpOffer />}
           <div class="columns">
             <TextField
@@ -245,7 +221,9 @@ export function ChannelForm({ channel, isOnboarding, close }: ChannelFormProps):
                 <SettingInput
                   entry={entry}
                   value={configInputs[entry.name] ?? ""}
-                  change={(text) => setConfigInputs({ ...configInputs, [entry.name]: text })}
+                  change={(text) =>
+                    changeInputs({ [kind]: { ...configInputs, [entry.name]: text } })
+                  }
                 />
               </Field>
             ))}

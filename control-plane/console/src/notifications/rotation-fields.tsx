@@ -1,5 +1,6 @@
 // The part of the route form that sets up an on-call rotation.
 import type { JSX } from "preact";
+import { useRef } from "preact/hooks";
 import { now } from "../api/client";
 import type { Rotation } from "../api/types";
 import { toDateTimeLocal } from "../datetime-local";
@@ -24,14 +25,23 @@ interface RotationFieldsProps {
   problems: Problems;
 }
 
-export const RotationFields = ({ value, change, problems }: RotationFieldsProps): JSX.Element => (
-  <fieldset data-field="rotation">
-    <legend>On-call rotation</legend>
+/** Remembers the rotation while it is turned off, so that turning it on again restores it. */
+function RotationToggle({ value, change }: Omit<RotationFieldsProps, "problems">): JSX.Element {
+  const latest = useRef(value);
+  latest.current = value ?? latest.current;
+  return (
     <CheckboxField
       label="Also notify channels that take turns"
       value={Boolean(value)}
-      change={(isChecked) => change(isChecked ? newRotation() : null)}
+      change={(isChecked) => change(isChecked ? (latest.current ?? newRotation()) : null)}
     />
+  );
+}
+
+export const RotationFields = ({ value, change, problems }: RotationFieldsProps): JSX.Element => (
+  <fieldset data-field="rotation">
+    <legend>On-call rotation</legend>
+    <RotationToggle value={value} change={change} />
     {value && (
       <>
         <ChannelPicker

@@ -1,9 +1,11 @@
 // The form for creating or editing an alert route.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { answer, api, byId } from "../api/client";
+import { api } from "../api/client";
 import { defaultLabels } from "../api/me";
+import { useSaveEdit } from "../api/save-edit";
 import {
+  dayValues,
   type EscalationStep,
   type NewRoute,
   type Route,
@@ -11,18 +13,16 @@ import {
   type RouteMatch,
   type Scope,
   type SubjectKind,
-  dayValues,
   scopeValues,
   severityValues,
   subjectKindValues,
 } from "../api/types";
+import { FieldList } from "../parts/field-list";
 import { Form, type Problems } from "../parts/form";
 import { CheckboxGroup, LOCAL_ZONE, TextField, TimeZoneField } from "../parts/inputs";
 import { ChannelPicker, MatchingMonitors, SelectorPicker } from "../parts/resource-pickers";
-import { FieldList } from "../parts/field-list";
-import { did } from "../parts/undo";
-import { ROTATION_FIELDS, RotationFields } from "./rotation-fields";
 import { ManagedAsCodeNotice } from "../settings/sources";
+import { ROTATION_FIELDS, RotationFields } from "./rotation-fields";
 
 export const SCOPE_LABELS: Record<Scope, string> = {
   local: "some regions (below quorum)",
@@ -182,7 +182,7 @@ const ActiveHoursFields = ({ problems, ...listProps }: SectionProps<RouteHours[]
 );
 
 export function RouteForm({ route, close }: { route?: Route; close: () => void }): JSX.Element {
-  // The draft keeps its original revision, so that the API can detect concurrent edits.
+  const saveEdit = useSaveEdit("/routes/{id}", route, { isWholeResource: true });
   const [draft, setDraft] = useState<NewRoute>(
     route ?? { name: "", channels: [], match: { labels: defaultLabels() } },
   );
@@ -193,10 +193,9 @@ export function RouteForm({ route, close }: { route?: Route; close: () => void }
   const { escalate = [], hours = [] } = draft;
 
   const handleSubmit = async (): Promise<void> => {
-    const saved: Route & { warnings?: string[] } = route
-      ? await answer(api.PUT("/routes/{id}", { ...byId(route.id), body: { ...draft, hours } }))
-      : await answer(api.POST("/routes", { body: draft }));
-    if (saved.warnings?.length) did(saved.warnings.join(" "));
+    await (route
+      ? saveEdit({ ...draft, hours }, (request) => api.PUT("/routes/{id}", request))
+      : api.POST("/routes", { body: draft }));
     close();
   };
 

@@ -14,6 +14,7 @@ import { MatchingMonitors } from "../parts/resource-pickers";
 import { OverrideForm, OverrideList, describeOnCall } from "./on-call";
 import { DAY_LABELS, RouteForm, SCOPE_LABELS, SUBJECT_LABELS } from "./route-form";
 import { RouteTester, describeEscalationStep } from "./route-tester";
+import { recreatedBy } from "../words";
 
 function describeMatch({
   labels,
@@ -120,7 +121,7 @@ function RouteRow({ route, reload }: { route: Route; reload: () => void }): JSX.
           needs="editor"
           team={route.match.labels?.team}
           class="button small"
-          sure={`Delete the route ${route.name}? Channels that have already been alerted will still receive recovery notifications.`}
+          sure={`Delete the route ${route.name}? Monitors that have no other route or channel will notify the default channels, if there are any.${rotation ? " Its on-call rotation and overrides are deleted too." : ""} Channels that have already been alerted will still receive recovery notifications.${recreatedBy(route.source)}`}
           act={remove}
         >
           Delete

@@ -99,7 +99,7 @@ function RouteTestForm({ routes }: { routes?: Route[] }): JSX.Element {
 
   return (
     <>
-      <Form send={handleSubmit} submit="Test routing" shown={["monitor", "labels", "at"]}>
+      <Form isQuery send={handleSubmit} submit="Test routing" shown={["monitor", "labels", "at"]}>
         {(problems) => (
           <>
             <div class="columns">

@@ -1,12 +1,13 @@
 // Creates, clones and changes a monitor: as a form, or as the JSON that the API takes.
 import { computed } from "@preact/signals";
 import type { JSX } from "preact";
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { askNow, live, regionNames } from "../api/board";
 import { Refused, answer, api, byId, signedIn } from "../api/client";
 import { Subject, all, useRead } from "../api/load";
 import { defaultLabels, defaultTeam, mayCreate, mayEdit, me } from "../api/me";
-import { type MonitorSpec, kindValues } from "../api/types";
+import { useSaveEdit, writableFields } from "../api/save-edit";
+import { type Monitor, type MonitorSpec, kindValues } from "../api/types";
 import { ResponsePreview } from "../monitor-form/response-preview";
 import { applyConnectionString } from "../monitor-form/connection-string";
 import { CurlImport } from "../monitor-form/curl";
@@ -15,20 +16,19 @@ import { type MonitorDraft, fieldPaths, isObject, visibleFields } from "../monit
 import { uniqueName, suggestedName, normaliseTarget } from "../monitor-form/normalise";
 import { FormSections } from "../monitor-form/sections";
 import { CodeEditor } from "../monitor-form/text-control";
-import { Both, type Change, changes } from "../parts/both";
+import { Cancelled } from "../parts/confirm-dialog";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
-import { rememberSaveWarnings } from "../monitors/save-warnings";
 import { Try } from "../parts/try";
+import { useUnsavedGuard } from "../parts/unsaved";
 import { go, href, query } from "../routes";
+import { ManagedAsCodeNotice } from "../settings/sources";
 
-/** What the API says of a monitor and does not take back. */
-const OWN = ["id", "revision", "created_at", "updated_at", "state", "warnings", "source"];
 const VIEWS = [["form", "Form"], ["json", "JSON"]] as const;
 
 interface Known {
   spec: MonitorDraft;
-  revision?: number;
+  monitor?: Monitor;
   restored?: { revision: number; spec: MonitorDraft };
 }
 
@@ -43,7 +43,7 @@ const otherNames = (id: string | null): Set<string> => new Set([...(live.peek()?
 
 async function load(id: string): Promise<Known> {
   const monitor = await answer(api.GET("/monitors/{id}", byId(id)));
-  return { spec: Object.fromEntries(Object.entries(monitor).filter(([name]) => !OWN.includes(name))), revision: monitor.revision };
+  return { spec: writableFields(monitor), monitor };
 }
 
 /** Loads the monitor with the settings of an earlier revision. Saving them is an ordinary edit. */
@@ -91,6 +91,14 @@ function completed(typed: MonitorDraft, id: string | null): MonitorSpec {
   return { ...spec, name: spec.name ?? uniqueName(suggestedName(spec), otherNames(id)), target: normaliseTarget(spec.kind ?? "http", spec.target ?? "") };
 }
 
+/** Fields that don't affect what the target responds. The response preview edits some of them. */
+const NOT_IN_REQUEST = ["assert", "expect", "take", "measure", "warn", "title", "labels", "notify", "interval", "policy"];
+
+function serialiseRequest(spec: MonitorDraft): string {
+  const requestFields = (fields: object): [string, unknown][] => Object.entries(fields).filter(([name]) => !NOT_IN_REQUEST.includes(name));
+  return JSON.stringify([requestFields(spec).filter(([name]) => name !== "name" && name !== "flow"), spec.flow?.steps?.map(requestFields)]);
+}
+
 interface EditorProps {
   id: string | null;
   /** The monitor whose secrets the form keeps: this one, or the original of a clone. */
@@ -100,9 +108,7 @@ interface EditorProps {
 }
 
 function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
-  const [base, setBase] = useState(first);
-  /** What somebody else saved meanwhile, and what was changed here. */
-  const [clash, setClash] = useState<{ theirs: Known; mine: Change[] } | null>(null);
+  const saveEdit = useSaveEdit("/monitors/{id}", first.monitor, { isWholeResource: true });
   const hasDraft = !stored && !first.spec.target && first.spec.kind === "http";
   const owner = me.value?.email;
   const kept = hasDraft && draft?.owner === owner ? draft : undefined;
@@ -113,7 +119,11 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
   useLayoutEffect(() => {
     if (hasDraft) draft = { owner, spec, text };
   }, [spec, text]);
+  const [untouched] = useState(() => JSON.stringify(first.restored?.spec ?? first.spec, null, 2));
+  const isDropped = useRef(false);
+  const form = useUnsavedGuard<HTMLFormElement>(() => !isDropped.current && (text ?? JSON.stringify(spec, null, 2)) !== untouched, hasDraft);
   const dropDraft = (): void => {
+    isDropped.current = true;
     if (hasDraft) draft = undefined;
   };
   const written = (): MonitorSpec => (text === null ? completed(spec, id) : (parse(text) as MonitorSpec));
@@ -121,24 +131,13 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
   const save = async (): Promise<void> => {
     try {
       const body = written();
-      const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id, base.revision), body })) : await answer(api.POST("/monitors", { params: { query: { clone_of: stored } }, body }));
-      rememberSaveWarnings(saved);
+      const saved = id ? await saveEdit(body, (request) => answer(api.PUT("/monitors/{id}", request))) : await answer(api.POST("/monitors", { params: { query: { clone_of: stored } }, body }));
       dropDraft();
       askNow();
       go(`/monitors/${saved.id}`);
     } catch (refused) {
-      if (id && refused instanceof Refused && refused.status === 412) setClash({ theirs: await load(id), mine: changes(base.spec, written()) });
-      else setProblems(problemsOf(refused));
+      setProblems(refused instanceof Cancelled ? {} : problemsOf(refused));
     }
-  };
-  /** Goes on from what is saved, with these changes. */
-  const goOn = (mine: Change[]): void => {
-    if (!clash) return;
-    const next = { ...clash.theirs.spec, ...Object.fromEntries(mine.map(({ field, to }) => [field, to])) };
-    setBase(clash.theirs);
-    setClash(null);
-    setSpec(next);
-    setText(text === null ? null : JSON.stringify(next, null, 2));
   };
   // The id lets the server fill in secrets that it does not show. A name can wait.
   const tried = (): object => ({ ...written(), name: written().name || "unnamed", id: stored });
@@ -155,21 +154,21 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
     <Page title={title} under={["Monitors", "/"]} actions={<Tabs label="View" value={text === null ? "form" : "json"} options={VIEWS} choose={view} />}>
       <div class="editing">
         <Card class="editor">
-          {first.restored && <p class="hint" role="status">This form shows revision {first.restored.revision}. Save it to restore those settings. Secrets keep their current values.</p>}
+          <ManagedAsCodeNotice source={first.monitor?.source} />
+          {first.restored && <p class="hint" role="status">This form shows revision {first.restored.revision}. Save it to restore those settings.{JSON.stringify(spec).includes("__redacted__outdated__") && " Secrets have changed since then and old values aren't stored, so enter them again."}</p>}
           {!stored && text === null && kind === "http" && <CurlImport spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
-          <form onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
+          <form ref={form} onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
             {text === null
               ? <FormSections sections={SECTIONS} kind={kind} values={spec} problems={problems} change={setSpec} />
               : <div class="field code"><CodeEditor label="Monitor definition (JSON)" value={text} change={setText} /></div>}
             <Rest problems={problems} shown={text === null ? visibleFields(SECTIONS, kind, spec).flatMap(fieldPaths) : []} />
-            {clash && <Both noun="monitor" mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
             <div class="inline">
               <Action type="submit" class="button main" act={save}>{id ? "Save" : "Create monitor"}</Action>
               <a class="button" href={href(stored ? `/monitors/${stored}` : "/")} onClick={dropDraft}>Cancel</a>
             </div>
           </form>
         </Card>
-        {kind !== "heartbeat" && <Try key={kind} draft={text ?? JSON.stringify(spec)} monitor={tried} refuse={setProblems} answers={(check) => text === null && <ResponsePreview check={check} spec={spec} change={setSpec} />} />}
+        {kind !== "heartbeat" && <Try key={kind} draft={text ?? JSON.stringify(spec)} request={text ?? serialiseRequest(spec)} monitor={tried} refuse={setProblems} answers={(check) => text === null && <ResponsePreview check={check} spec={spec} change={setSpec} />} />}
       </div>
     </Page>
   );

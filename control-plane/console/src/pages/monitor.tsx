@@ -21,7 +21,6 @@ import { MeasurementsCard } from "../monitors/measurements";
 import { Card, Nothing, Page } from "../parts/page";
 import { TracerouteCard } from "../monitors/traceroute";
 import { useNarrow } from "../parts/rows";
-import { SaveWarnings } from "../monitors/save-warnings";
 import { MonitorBadges, MonitorSummary } from "../monitors/monitor-summary";
 import { DayStrip } from "../parts/strip";
 import { Time } from "../parts/time";
@@ -71,7 +70,7 @@ function Parts({ id }: { id: string }): JSX.Element {
   };
   const remove = async (): Promise<void> => {
     const references = await answer(api.GET("/monitors/{id}/references", byId(id)));
-    if (!(await confirmAction(deletionQuestion(monitor.name, references.items), { confirmLabel: "Delete", danger: true }))) return;
+    if (!(await confirmAction(deletionQuestion(monitor.name, references.items, monitor.source), { confirmLabel: "Delete", danger: true }))) return;
     await api.DELETE("/monitors/{id}", byId(id));
     askNow();
     go("/");
@@ -90,7 +89,6 @@ function Parts({ id }: { id: string }): JSX.Element {
       }>
       <MonitorIncidentBanner id={id} />
       <ContinueSetupLink />
-      <SaveWarnings id={id} />
       <MonitorSummary id={id} monitor={monitor} />
       <Uptime id={id} team={team} name={monitor.name} />
       {!isJob && <Latency id={id} interval={monitor.interval ?? "30s"} range={range} />}

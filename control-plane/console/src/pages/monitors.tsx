@@ -16,7 +16,8 @@ import { MAX_MONITORS_FOR_UPTIME_SORT, sortMonitors, parseSortOrder } from "../d
 import { filterBoardByTeams } from "../dashboard/teams";
 import { RegionTiles, StatusCounts } from "../dashboard/tiles";
 import { grouped, filterFor, order, slowFirst, slowMonitors, stateOf, useCalm } from "../parts/arrange";
-import { BulkBar, chosen } from "../parts/bulk";
+import { chosen } from "../parts/bulk";
+import { lazy } from "../parts/lazy";
 import { AlertCoverageWarning } from "../notifications/coverage-warning";
 import { Matrix } from "../parts/matrix";
 import { Nothing, Page } from "../parts/page";
@@ -24,6 +25,8 @@ import { TeamFilter } from "../parts/team-filter";
 import { changedHref, href, narrow, query } from "../routes";
 import { plural } from "../time";
 import type { State } from "../words";
+
+const BulkBar = lazy(async () => (await import("../dashboard/bulk-bar")).BulkBar);
 
 /** Labels that can group the list. */
 const LABELS = 50;
@@ -41,8 +44,8 @@ export function Monitors(): JSX.Element {
   // Label groups start expanded, and causes start collapsed.
   const [toggled, setToggled] = useState<ReadonlySet<string>>(new Set());
   const matching = useMemo(() => {
-    const all = [...(board?.items.values() ?? [])].filter(filterFor(text));
-    return all.filter((item) => only === "" || stateOf(item) === only).sort(order);
+    const all = [...(board?.items.values() ?? [])];
+    return all.filter(filterFor(text, all)).filter((item) => only === "" || stateOf(item) === only).sort(order);
   }, [board, text, only]);
   const sortsByUptime = matching.length <= MAX_MONITORS_FOR_UPTIME_SORT;
   const sorting = parseSortOrder(sortsByUptime || parseSortOrder(sort).column !== "uptime" ? sort : "");
@@ -70,7 +73,7 @@ export function Monitors(): JSX.Element {
         <RegionTiles regions={present.regions} />
       </div>
       <AlertCoverageWarning />
-      {chosen.value.size > 0 ? <BulkBar /> : <div class="filter">
+      {chosen.value.size > 0 ? <div class="bulk-slot"><BulkBar shown={matching} /></div> : <div class="filter">
         <input id="filter" type="search" aria-label="Filter monitors" placeholder="Name, target or label:value" value={text}
           onInput={(event) => narrow({ text: event.currentTarget.value })} />
         <TeamFilter />

@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { useAll } from "../api/load";
 import { mayCreate } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
+import { isRowUnsaved } from "../parts/unsaved";
 import { compareByBudget } from "../slos/budget";
 import { ObjectiveForm } from "../slos/objective-form";
 import { ObjectiveRow } from "../slos/objective-row";
@@ -33,12 +34,14 @@ export function ObjectivesPage(): JSX.Element {
   const words = text.toLowerCase().split(/\s+/);
   const objectives =
     data
-      ?.filter((objective) =>
-        words.every((word) =>
-          `${objective.name} ${objective.title ?? ""} ${describeSelection(objective)}`
-            .toLowerCase()
-            .includes(word),
-        ),
+      ?.filter(
+        (objective) =>
+          isRowUnsaved(objective.id) ||
+          words.every((word) =>
+            `${objective.name} ${objective.title ?? ""} ${describeSelection(objective)}`
+              .toLowerCase()
+              .includes(word),
+          ),
       )
       .sort(compareByBudget) ?? [];
 

@@ -4,6 +4,7 @@ import { isAdmin } from "../auth/permissions";
 import { useSecrets } from "../api/secrets";
 import { me as currentUser } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
+import { isRowUnsaved } from "../parts/unsaved";
 import { NewSecretForm } from "../secrets/secret-forms";
 import { SecretRow } from "../secrets/secret-row";
 import { narrow, query } from "../routes";
@@ -13,7 +14,8 @@ export function SecretsPage(): JSX.Element {
   const { data, error, reload } = useSecrets(15);
   const me = currentUser.value;
   const text = query.value.get("text") ?? "";
-  const secrets = data?.filter((secret) => matchesFilter(secret, text)) ?? [];
+  const secrets =
+    data?.filter((secret) => matchesFilter(secret, text) || isRowUnsaved(secret.id)) ?? [];
   const emptyMessage = isAdmin(me) ? "No secrets yet." : "No secrets yet. An admin can add one.";
 
   return (

@@ -2,8 +2,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { askNow } from "../api/board";
-import { answer, api, byId, now } from "../api/client";
+import { answer, api, now } from "../api/client";
 import { useLoad } from "../api/load";
+import { useSaveEdit } from "../api/save-edit";
 import type { Backtest, Monitor } from "../api/types";
 import { POLICY_SECTION, REGIONS_SECTION } from "../monitor-form/fields/policy";
 import { type MonitorDraft, fieldPaths, visibleFields, valueAt, withValue } from "../monitor-form/field";
@@ -12,6 +13,7 @@ import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
 import { Time } from "../parts/time";
 import { go } from "../routes";
+import { ManagedAsCodeNotice } from "../settings/sources";
 import { span } from "../time";
 
 const SECTIONS = [REGIONS_SECTION, POLICY_SECTION];
@@ -38,7 +40,11 @@ export function WhatIf({ id }: { id: string }): JSX.Element {
 function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
   const [spec, setSpec] = useState<MonitorDraft>({ policy: { ...monitor.policy }, regions: monitor.regions ?? ["*"] });
   const [days, setDays] = useState<Days>("7");
-  const [seen, setSeen] = useState<Backtest | null>(null);
+  const saveEdit = useSaveEdit("/monitors/{id}", monitor);
+  const inputs = JSON.stringify([spec, days]);
+  const [tested, setTested] = useState<{ inputs: string; result: Backtest } | null>(null);
+  // A result, and with it the Apply button, is shown only beside the policy that produced it.
+  const seen = tested?.inputs === inputs ? tested.result : null;
   const [problems, setProblems] = useState<Problems>({});
   const kind = monitor.kind ?? "http";
   const options = visibleFields(SECTIONS, kind, spec);
@@ -49,15 +55,15 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
     const to = now() - 1000;
     const body = { monitor: monitor.id, policy, regions: spec.regions, to: new Date(to).toISOString(), from: new Date(to - Number(days) * DAY_MS).toISOString() };
     try {
-      setSeen(await answer(api.POST("/backtests", { body })));
+      setTested({ inputs, result: await answer(api.POST("/backtests", { body })) });
       setProblems({});
     } catch (refused) {
-      setSeen(null);
+      setTested(null);
       setProblems(problemsOf(refused));
     }
   };
   const use = async (): Promise<void> => {
-    await api.PATCH("/monitors/{id}", { ...byId(monitor.id), body: { policy, regions: spec.regions } });
+    await saveEdit({ policy, regions: spec.regions }, (request) => api.PATCH("/monitors/{id}", request));
     askNow();
     go(`/monitors/${monitor.id}`);
   };
@@ -67,6 +73,7 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
       <Card>
         <FormSections sections={SECTIONS} kind={kind} values={spec} problems={problems} change={setSpec} />
         <Rest problems={problems} shown={options.flatMap(fieldPaths)} />
+        {seen && <ManagedAsCodeNotice source={monitor.source} />}
         <div class="inline">
           <Tabs label="Time" value={days} options={RANGES} choose={setDays} />
           <Action class="button main" act={compare}>Compare</Action>

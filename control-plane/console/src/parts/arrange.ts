@@ -15,12 +15,13 @@ const CONDITION_OR_WORD = /[^\s,]+\s+(?:not)?in\s*\([^)]*\)|[^\s,!=]+\s*(?:==?|!
  * Returns a test for what the user typed. A condition such as `env:prod` or `env notin (a,b)` is a label selector.
  * Every other word must be found in the name, the title, the target, the kind or a label.
  */
-export function filterFor(typed: string): (item: BoardItem) => boolean {
-  const terms = (typed.match(CONDITION_OR_WORD) ?? []).map((term) => ({ word: term.toLowerCase(), condition: /^!|[=:\s]/.test(term) ? parseCondition(term) : "" }));
-  return (item) => terms.every(({ word, condition }) => {
+export function filterFor(typed: string, items: BoardItem[] = []): (item: BoardItem) => boolean {
+  const terms = (typed.match(CONDITION_OR_WORD) ?? []).map((term) => ({ word: term.toLowerCase(), condition: /^!|[=:\s]/.test(term) ? parseCondition(term) : "" }))
+    // `db:5432` and `?id=1` can also be part of a target, but only if no monitor has a label of that name.
+    .map(({ word, condition }) => ({ word, condition, isText: typeof condition === "string" || !(condition.isNegated || items.some(({ labels }) => Object.hasOwn(labels, condition.name))) }));
+  return (item) => terms.every(({ word, condition, isText }) => {
     const text = [item.name, item.title, item.target, item.kind].join(" ").toLowerCase();
-    // `db:5432` and `?id=1` can also be part of a target.
-    if (typeof condition !== "string") return matchesAll([condition], item.labels) || (!condition.isNegated && text.includes(word));
+    if (typeof condition !== "string") return matchesAll([condition], item.labels) || (isText && text.includes(word));
     const labels = Object.entries(item.labels).map(([name, value]) => `${name}:${value} ${name}=${value}`);
     return text.includes(word) || labels.join(" ").toLowerCase().includes(word);
   });

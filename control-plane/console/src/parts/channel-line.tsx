@@ -15,6 +15,7 @@ import { ChannelTestResults, sendTest } from "../notifications/channel-test";
 import { Action } from "./form";
 import { Badge } from "./glyph";
 import { Words } from "./templates";
+import { recreatedBy } from "../words";
 
 /** The short ones of its configuration. */
 const valuesOf = (channel: Channel): unknown[] => Object.entries(channel.config).filter(([name]) => !/body|headers/.test(name)).flatMap(([name, value]) => (value === true ? name : value));
@@ -32,6 +33,7 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
   const test = async (): Promise<void> => {
     setTested(null);
     setTested(await sendTest(channel.id));
+    reload();
   };
   const change = async (body: object): Promise<void> => {
     await api.PATCH("/channels/{id}", { ...byId(channel.id), body });
@@ -62,11 +64,11 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
       </span>
       {(channel.fallback ? hasRole("admin") : mayEdit(channelTeam(channel))) && (
         <span class="inline">
-          {channel.public_key && <Action class="button small" act={renew}>Rotate secret</Action>}
+          {channel.public_key && <Action class="button small" sure={`Rotate the signing secret of ${channel.name}? The receiver must switch to the new secret within 24 hours, when the old one expires.`} act={renew}>Rotate secret</Action>}
           <Action class="button small" act={test}>Send a test</Action>
           <Action class="button small" act={() => change({ enabled: !channel.enabled })}>{channel.enabled ? "Disable" : "Enable"}</Action>
           <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>
-          <Action class="button small" sure={`Delete the channel ${channel.name}? Its pending and failed notifications will be discarded.`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
+          <Action class="button small" sure={`Delete the channel ${channel.name}? Its pending and failed notifications will be discarded.${channel.default ? " It is a default channel, so monitors without a route or channel lose this recipient." : ""}${recreatedBy(channel.source)}`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
         </span>
       )}
       {channel.fallback && <FallbackCoverage channel={channel} />}

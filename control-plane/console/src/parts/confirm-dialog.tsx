@@ -2,9 +2,13 @@
 import { render } from "preact";
 import { Dialog } from "./dialog";
 
+/** Ends an action that the user declined to confirm. Forms keep their input and show no error. */
+export class Cancelled extends Error {}
+
 interface ConfirmOptions {
   /** The confirm button's label. Use a verb such as "Delete" rather than "OK". */
   confirmLabel: string;
+  cancelLabel?: string;
   danger?: boolean;
 }
 
@@ -14,7 +18,7 @@ interface ConfirmOptions {
  */
 export function confirmAction(
   question: string,
-  { confirmLabel, danger }: ConfirmOptions,
+  { confirmLabel, cancelLabel = "Cancel", danger }: ConfirmOptions,
 ): Promise<boolean> {
   const [, title = question, consequence = ""] =
     /^((?:[^"?]|"[^"]*")*\?)\s+(.*)$/s.exec(question) ?? [];
@@ -37,7 +41,7 @@ export function confirmAction(
         {consequence && <p class="consequence">{consequence}</p>}
         <div class="answers-row">
           <button type="button" class="button" onClick={cancel}>
-            Cancel
+            {cancelLabel}
           </button>
           <button
             type="button"

@@ -6,10 +6,9 @@ import { hasRole, mayEdit } from "../api/me";
 import type { Role } from "../api/types";
 import { formatProblem, formatFieldError, formatError } from "../errors";
 import type { Team } from "../auth/teams";
-import { confirmAction } from "./confirm-dialog";
+import { Cancelled, confirmAction } from "./confirm-dialog";
 import { scrollToFirstError, useScrollToError } from "./scroll-to-error";
-
-const CHANGED_MEANWHILE = "Someone else changed this while you were editing. Cancel and reopen the form to load the latest version.";
+import { serialiseControls, useUnsavedGuard } from "./unsaved";
 
 /** Rules that were broken, by field. */
 export type Problems = Record<string, string>;
@@ -72,22 +71,36 @@ interface FormProps {
   shown: string[];
   /** Moves the API's errors to the fields of this form. */
   explain?: (problems: Problems) => Problems;
+  /** The form saves nothing, so leaving it needs no confirmation. */
+  isQuery?: boolean;
   children: (problems: Problems) => ComponentChildren;
 }
 
-/** Sends on Enter, and keeps what was typed when the API refuses it. */
-export function Form({ send, submit, cancel, shown, explain = (problems) => problems, children }: FormProps): JSX.Element {
+/** Sends on Enter, and keeps what was typed when the API refuses it. Asks before unsaved input is discarded. */
+export function Form({ send, submit, cancel, shown, explain = (problems) => problems, isQuery, children }: FormProps): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
+  // The controls are recorded when the user first reaches for them, because some values load later than the form.
+  const untouched = useRef<string | null>(null);
+  const form = useUnsavedGuard<HTMLFormElement>((): boolean => !isQuery && untouched.current !== null && untouched.current !== serialiseControls(form.current));
+  const record = (event: Event): void => {
+    // If `input` comes first, as with autofill, the earlier value is already gone.
+    untouched.current ??= event.type === "input" ? "" : serialiseControls(form.current);
+  };
   const attempt = async (): Promise<void> => {
+    const before = untouched.current;
+    // `send` may navigate once it has saved.
+    untouched.current = null;
     try {
       await send();
+      untouched.current = null;
       setProblems({});
     } catch (refused) {
-      setProblems(refused instanceof Refused && refused.status === 412 ? { "": CHANGED_MEANWHILE } : explain(problemsOf(refused)));
+      untouched.current = before;
+      setProblems(refused instanceof Cancelled ? {} : explain(problemsOf(refused)));
     }
   };
   return (
-    <form onSubmit={(event) => event.preventDefault()}>
+    <form ref={form} onSubmit={(event) => event.preventDefault()} onFocusInCapture={record} onPointerDownCapture={record} onKeyDownCapture={record} onInputCapture={record}>
       {children(problems)}
       <Rest problems={problems} shown={shown} />
       <div class="inline form-buttons">
@@ -133,7 +146,7 @@ export function Action({ act, children, class: kind, sure, harmless, disabled, b
     try {
       await act();
     } catch (refused) {
-      setError(formatError(refused));
+      if (!(refused instanceof Cancelled)) setError(formatError(refused));
     } finally {
       setBusy(false);
       // Also when the same error comes a second time.

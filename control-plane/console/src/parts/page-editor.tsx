@@ -1,12 +1,11 @@
 // The form of a status page, beside how it will look.
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { Refused, answer, api, byId } from "../api/client";
+import { api } from "../api/client";
 import { defaultTeam } from "../api/me";
+import { useSaveEdit } from "../api/save-edit";
 import type { StatusPage } from "../api/types";
 import { BASE_PATH } from "../base";
 import { slugify } from "./picker-input";
-import { Both, type Change, changes } from "./both";
 import { useDraft } from "./use-draft";
 import { Form } from "./form";
 import { TextField } from "./inputs";
@@ -25,25 +24,17 @@ function draftOf({ name, title, team, published, host, networks, parts, groups, 
   return { name, title, team, published, host, networks, parts, groups, logo, colour, links, embed_in, response_times, maintenance, outage_delay };
 }
 
-export function PageEditor({ page: opened, done }: { page?: StatusPage; done: () => void }): JSX.Element {
-  const [page, setPage] = useState(opened);
-  /** What somebody else saved meanwhile. */
-  const [theirs, setTheirs] = useState<StatusPage>();
+export function PageEditor({ page, done }: { page?: StatusPage; done: () => void }): JSX.Element {
+  const saveEdit = useSaveEdit("/status-pages/{id}", page);
   const [draft, change] = useDraft(() => draftOf(page ?? { ...EMPTY, team: defaultTeam() }));
   const send = async (): Promise<void> => {
-    const body = { ...draft, password: (!draft.remove_password && draft.password) || undefined };
-    try {
-      await (page ? api.PATCH("/status-pages/{id}", { ...byId(page.id, page.revision), body }) : api.POST("/status-pages", { body }));
-      done();
-    } catch (refused) {
-      if (!(page && refused instanceof Refused && refused.status === 412)) throw refused;
-      setTheirs(await answer(api.GET("/status-pages/{id}", byId(page.id))));
-    }
-  };
-  const goOn = (saved: StatusPage, mine: Change[]): void => {
-    change({ ...draftOf(saved), ...Object.fromEntries(mine.map(({ field, to }) => [field, to])) });
-    setPage(saved);
-    setTheirs(undefined);
+    // The stored password is never returned, so it can't be compared.
+    const { password: typed, ...fields } = draft;
+    const password = (!draft.remove_password && typed) || undefined;
+    await (page
+      ? saveEdit(fields, (request) => api.PATCH("/status-pages/{id}", { ...request, body: { ...request.body, password } }))
+      : api.POST("/status-pages", { body: { ...fields, password } }));
+    done();
   };
   const entries = (["parts", "groups", "links", "response_times"] as const).flatMap((list) => draft[list].map((_, place) => `${list}[${place}]`));
   const address = `${location.origin}${BASE_PATH}/status/${slugify(draft.name)}`;
@@ -64,9 +55,6 @@ export function PageEditor({ page: opened, done }: { page?: StatusPage; done: ()
               <AppearanceFields value={draft} change={change} problems={problems} />
               <AccessFields value={draft} change={change} problems={problems} isProtected={Boolean(page?.password)} />
               {page?.source && <p class="hint">Managed as code ({page.source}). The next apply will overwrite edits made here.</p>}
-              {page && theirs && (
-                <Both noun="page" mine={changes(draftOf(page), draftOf(draft))} theirs={changes(draftOf(page), draftOf(theirs))} goOn={(mine) => goOn(theirs, mine)} />
-              )}
             </>
           )}
         </Form>

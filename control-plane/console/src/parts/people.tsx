@@ -9,12 +9,14 @@ import { reloadMe } from "../api/me";
 import type { Invitation, Me, Member, Role } from "../api/types";
 import { formatError } from "../errors";
 import { describeRole, isTeamEditor } from "../auth/teams";
+import { confirmAction } from "./confirm-dialog";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { UserDetails, SsoStatus, TeamsForm } from "../settings/user-details";
 import { TeamsPicker } from "./team-fields";
 import { Time } from "./time";
-import { did } from "./undo";
+import { warn } from "../api/warnings";
+import { useUnsavedGuard } from "./unsaved";
 
 /** The API represents a team editor as a viewer with teams. */
 export const TEAM_EDITOR = "team editor";
@@ -30,10 +32,26 @@ export function grantOf(role: RoleOption, teams: string[]): { role: Role; teams?
 export const ROLES = [["viewer", "read-only access"], [TEAM_EDITOR, "manages own teams' resources"], ["editor", "manages monitors and channels"], ["admin", "also manages agents and users"], ["owner", "full access"]] as const;
 
 export const RoleChoice = ({ value, most, choose, label }: { value: string; most: string; choose: (role: RoleOption) => void; label: string }): JSX.Element => (
-  <select aria-label={label} value={value} onChange={(event) => choose(event.currentTarget.value as RoleOption)}>
+  <select aria-label={label} value={value} onChange={({ currentTarget: select }) => {
+    const role = select.value as RoleOption;
+    // The list shows `value` until the caller accepts the choice.
+    select.value = value;
+    choose(role);
+  }}>
     {ROLES.slice(0, ROLES.findIndex(([role]) => role === most) + 1).map(([role, may]) => <option key={role} value={role}>{role}: {may}</option>)}
   </select>
 );
+
+const ROLE_ABILITIES: Record<RoleOption, string> = {
+  viewer: "They will have read-only access, and lose any teams that were assigned here.",
+  [TEAM_EDITOR]: "They will be able to change only the resources of the teams that you choose next.",
+  editor: "They will be able to change and delete every team's monitors, channels and routes.",
+  admin: "They will be able to change every team's resources, and manage agents, secrets, tokens and users.",
+  owner: "They will have full access, and be able to demote or remove any owner, including you.",
+};
+
+const roleQuestion = (person: Member, from: RoleOption, to: RoleOption): string =>
+  `Change the role of ${person.email} from ${from} to ${to}? ${ROLE_ABILITIES[to]}\n\nThey will be signed out. Their API tokens are limited to the new role, and invitations and enrolment tokens that it couldn't issue are revoked.`;
 
 const teamsOf = ({ teams = [], sso_teams = [] }: Member): string[] => [...new Set([...teams, ...sso_teams])];
 
@@ -43,7 +61,11 @@ export function People({ me }: { me: Me }): JSX.Element {
   /** The user who becomes a team editor once their teams are saved. */
   const [choosingTeams, setChoosingTeams] = useState("");
   const roleOf = (person: Member): RoleOption => (choosingTeams === person.id || isTeamEditor({ ...person, teams: teamsOf(person) }) ? TEAM_EDITOR : person.role);
-  const change = async (id: string, role: RoleOption): Promise<void> => {
+  const change = async (person: Member, role: RoleOption): Promise<void> => {
+    const { id } = person;
+    const savedRole = isTeamEditor({ ...person, teams: teamsOf(person) }) ? TEAM_EDITOR : person.role;
+    if (role === savedRole) return setChoosingTeams("");
+    if (!(await confirmAction(roleQuestion(person, savedRole, role), { confirmLabel: "Change role", danger: role === "owner" }))) return;
     setChoosingTeams(role === TEAM_EDITOR ? id : "");
     if (role === TEAM_EDITOR) return;
     await api.PATCH("/people/{id}", { ...byId(id), body: { role, teams: role === "viewer" ? [] : undefined } });
@@ -65,7 +87,7 @@ export function People({ me }: { me: Me }): JSX.Element {
                 <small>{person.seen_at ? <>last seen <Time at={person.seen_at} now={now()} /></> : "never signed in"}</small>
                 {!mayManageUser(me, person) ? <span>{person.role}{person.id === me.id && " (you)"}</span> : (
                   <>
-                    <RoleChoice label={`Role of ${person.email}`} value={roleOf(person)} most={me.role} choose={(role) => void change(person.id, role).catch((refused) => { did(formatError(refused)); reload(); })} />
+                    <RoleChoice label={`Role of ${person.email}`} value={roleOf(person)} most={me.role} choose={(role) => void change(person, role).catch((refused) => { warn({ subject: person.email, text: formatError(refused) }); reload(); })} />
                     <button type="button" class="button small" aria-expanded={open === person.id} onClick={() => setOpen(open === person.id ? "" : person.id)}>Manage access</button>
                   </>
                 )}
@@ -78,7 +100,7 @@ export function People({ me }: { me: Me }): JSX.Element {
             <li key={one.email} class="channel resource">
               <span class="emblem"><MailPlus aria-hidden="true" /></span>
               <span class="grow"><b>{one.email}</b> <small>invited as {describeRole(one)}, expires <Time at={one.expires_at} now={now()} /></small></span>
-              <Action class="button small" act={withdraw(one.email)}>Revoke</Action>
+              <Action class="button small" sure={`Revoke the invitation of ${one.email}? Its link will stop working.`} act={withdraw(one.email)}>Revoke</Action>
             </li>
           ))}
         </ul>
@@ -94,6 +116,7 @@ function Invite({ me, invited, reload }: { me: Me; invited: { email: string; rol
   const [teams, setTeams] = useState<string[]>([]);
   const [made, setMade] = useState<Invitation | null>(null);
   const [problems, setProblems] = useState<Problems>({});
+  const form = useUnsavedGuard<HTMLDivElement>(() => email !== "");
   const earlier = invited.find((one) => one.email.toLowerCase() === email.trim().toLowerCase());
   const invite = async (): Promise<void> => {
     try {
@@ -107,7 +130,7 @@ function Invite({ me, invited, reload }: { me: Me; invited: { email: string; rol
     }
   };
   return (
-    <div class="sunken">
+    <div ref={form} class="sunken">
       <b>Invite a user</b>
       <div class="inline">
         <Field label="Email" name="email" problems={problems}>

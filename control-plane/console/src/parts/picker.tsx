@@ -80,14 +80,14 @@ function getSuggestions(
     allowCustom && query !== "" && !findOption(options, query) && !validate?.(query, []);
   if (!isNew) return matches;
 
+  const note = query.endsWith("*") ? "any" : "no matches yet";
+
   // Enter takes the first suggestion, which must not be `env:prod` for `env!=prod`.
   if (/[!(]/.test(query)) return [{ value: query, note: "condition" }];
-  return suggestNewFirst
-    ? [{ value: query, note: "new" }, ...matches]
-    : matches.toSpliced(MAX_SUGGESTIONS - 1, 0, {
-        value: query,
-        note: query.endsWith("*") ? "any" : "no matches yet",
-      });
+  // Nor may it be `env:prod-eu` for `env:prod`.
+  return suggestNewFirst || /.:./.test(query)
+    ? [{ value: query, note: suggestNewFirst ? "new" : note }, ...matches]
+    : matches.toSpliced(MAX_SUGGESTIONS - 1, 0, { value: query, note });
 }
 
 export function Picker(props: PickerProps): JSX.Element {
@@ -120,6 +120,18 @@ export function Picker(props: PickerProps): JSX.Element {
     () => input.current?.setCustomValidity(text.trim() && (problem || "Choose from the list.")),
     [text, problem],
   );
+
+  // Leaving the input adds a chip, which can move the page between the press and the release of a
+  // click. Capturing the pointer delivers the click to the control that was pressed.
+  const hasText = text.trim() !== "";
+  useLayoutEffect(() => {
+    if (!hasText) return undefined;
+
+    const capture = ({ target, pointerId }: PointerEvent): void =>
+      (target as Element).closest("button, a, summary, label")?.setPointerCapture(pointerId);
+    document.addEventListener("pointerdown", capture);
+    return () => document.removeEventListener("pointerdown", capture);
+  }, [hasText]);
 
   const commitValues = (texts: string[], remainingText?: string): void => {
     const { selected, rejected, problem } = addValues(props, texts);

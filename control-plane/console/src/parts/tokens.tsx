@@ -14,6 +14,7 @@ import { RoleChoice, type RoleOption, TEAM_EDITOR, grantOf } from "./people";
 import { TakeOverTokenButton } from "../settings/user-details";
 import { TeamsPicker } from "./team-fields";
 import { Time } from "./time";
+import { useUnsavedGuard } from "./unsaved";
 
 const DAY_MS = 86_400_000;
 const EXPIRY_WARNING_MS = 14 * DAY_MS;
@@ -56,6 +57,7 @@ function NewToken({ me, reload }: { me: Me | undefined; reload: () => void }): J
   const [days, setDays] = useState<string>("90");
   const [made, setMade] = useState<MadeApiToken | null>(null);
   const [problems, setProblems] = useState<Problems>({});
+  const form = useUnsavedGuard<HTMLDivElement>(() => name !== "");
   const make = async (): Promise<void> => {
     const expires_at = days ? new Date(now() + Number(days) * DAY_MS).toISOString() : null;
     try {
@@ -69,7 +71,7 @@ function NewToken({ me, reload }: { me: Me | undefined; reload: () => void }): J
     }
   };
   return (
-    <div class="sunken">
+    <div ref={form} class="sunken">
       <b>Create a token</b>
       <div class="inline">
         <Field label="Name" name="name" problems={problems} example="deploy pipeline">

@@ -31,17 +31,20 @@ interface TryProps {
   refuse?: (problems: Problems) => void;
   /** Differs whenever the form does. */
   draft?: string;
+  /** Differs whenever the form would send another request. */
+  request?: string;
   /** Shows what the target answered. */
   answers?: (check: Check) => ComponentChildren;
 }
 
-export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.Element {
+export function Try({ saved, monitor, refuse, draft, request, answers }: TryProps): JSX.Element {
   const [seen, setSeen] = useState<Check | null>(null);
   const [isDone, setDone] = useState(false);
-  const [triedDraft, setTriedDraft] = useState(draft);
+  const [tried, setTried] = useState({ draft, request });
   const ask = async (): Promise<void> => {
     setDone(false);
-    setTriedDraft(draft);
+    setSeen(null);
+    setTried({ draft, request });
     try {
       if (saved) setSeen(await answer(api.POST("/monitors/{id}/check", byId(saved))));
       else await lines<Check>(api.POST("/checks", { ...STREAMED, params: { query: { preview: true } }, body: monitor?.() as MonitorSpec }), setSeen);
@@ -59,9 +62,9 @@ export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.E
   const scale = Math.max(1, ...(seen?.items.map((check) => total(check.phases)) ?? []));
   return (
     <Card title={saved ? "Check now" : "Test monitor"} aside={<Action act={ask}>Check from every region</Action>}>
-      {seen ? (
+      {seen && draft !== tried.draft ? <p role="status">Settings have changed since this test. Run it again to see the result.</p> : seen ? (
         <div role="status">
-          <p>{isDone ? <><Glyph state={toState(seen.verdict)} /> {(saved ? SAID_NOW : SAID)[seen.verdict]} {draft !== triedDraft && <b>Settings have changed since this test.</b>}</> : "Waiting for the remaining regions…"}</p>
+          <p>{isDone ? <><Glyph state={toState(seen.verdict)} /> {(saved ? SAID_NOW : SAID)[seen.verdict]}</> : "Waiting for the remaining regions…"}</p>
           <ul class="tried">
             {seen.items.map((check) => <Seen key={check.region} check={check} scale={scale} />)}
             {seen.missing.map(({ region, why }) => (
@@ -71,8 +74,8 @@ export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.E
           <PhaseLegend />
         </div>
       ) : <p class="hint">{saved ? "Runs an extra check from every region. The results are saved and can trigger alerts." : "Runs one check from every region. No results are saved and no alerts are sent."}</p>}
-      {seen && isDone && !saved && <BlockedTargetHelp results={seen.items} />}
-      {seen && isDone && answers?.(seen)}
+      {seen && isDone && !saved && request === tried.request && <BlockedTargetHelp results={seen.items} />}
+      {seen && isDone && request === tried.request && answers?.(seen)}
     </Card>
   );
 }

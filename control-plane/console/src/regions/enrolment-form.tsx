@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
+import { asTypedNumber } from "../api/typed-number";
 import type { MadeEnrollmentToken } from "../api/types";
 import { EnrolmentTokens } from "./enrolment-tokens";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
@@ -21,6 +22,8 @@ export function EnrolmentForm({ regions, reload }: EnrolmentFormProps): JSX.Elem
   const [isPrivate, setPrivate] = useState(false);
   const [limits, setLimits] = useState(SINGLE_AGENT_TOKEN_LIMITS);
   const [enrolment, setEnrolment] = useState<MadeEnrollmentToken | null>(null);
+  const inputs = JSON.stringify([region, isPrivate, limits]);
+  const [enrolmentInputs, setEnrolmentInputs] = useState("");
   const [problems, setProblems] = useState<Problems>({});
 
   const createToken = async (): Promise<void> => {
@@ -29,9 +32,10 @@ export function EnrolmentForm({ regions, reload }: EnrolmentFormProps): JSX.Elem
         region,
         ...(isPrivate ? { private: true } : {}),
         ...limits,
-        uses: Number(limits.uses) || 0,
+        uses: asTypedNumber(limits.uses),
       };
       setEnrolment(await answer(api.POST("/enrollment-tokens", { body: request })));
+      setEnrolmentInputs(inputs);
       setProblems({});
       reload();
     } catch (error) {
@@ -103,7 +107,8 @@ export function EnrolmentForm({ regions, reload }: EnrolmentFormProps): JSX.Elem
         </div>
       </details>
       <Rest problems={problems} shown={["region", "uses", "expires_in"]} />
-      {enrolment && <InstallInstructions enrolment={enrolment} />}
+      {/* A command for another region would enrol the agent in the wrong place. */}
+      {enrolment && enrolmentInputs === inputs && <InstallInstructions enrolment={enrolment} />}
       <EnrolmentTokens key={enrolment?.token} />
     </>
   );

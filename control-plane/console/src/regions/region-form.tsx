@@ -64,7 +64,10 @@ export function RegionForm({ region, reload }: RegionFormProps): JSX.Element | n
           Before you delete a region, revoke its agents and remove it from all monitors. Its check
           results are kept.
         </p>
-        <Action sure={`Delete the region ${region.name}?`} act={deleteRegion}>
+        <Action
+          sure={`Delete the region ${region.name}? Its check results are kept, and creating a region with the same name restores it.`}
+          act={deleteRegion}
+        >
           Delete region
         </Action>
       </div>

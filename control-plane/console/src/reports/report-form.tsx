@@ -119,6 +119,7 @@ export function ReportForm(): JSX.Element {
     <div ref={root}>
       <Card>
         <Form
+          isQuery
           send={handleSubmit}
           submit="Show report"
           shown={[...REPORT_CONTENT_FIELD_NAMES, "month", "from", "to"]}

@@ -1,7 +1,8 @@
 // The form for creating or editing a scheduled email report.
 import type { JSX } from "preact";
-import { api, byId } from "../api/client";
+import { api } from "../api/client";
 import { defaultLabels } from "../api/me";
+import { useSaveEdit } from "../api/save-edit";
 import { type NewReportSchedule, type ReportSchedule, calendarUnitValues } from "../api/types";
 import { parseEmailAddresses } from "../parts/picker-input";
 import { useDraft } from "../parts/use-draft";
@@ -16,8 +17,8 @@ interface ScheduleFormProps {
 }
 
 export function ScheduleForm({ existing, close }: ScheduleFormProps): JSX.Element {
-  const [{ revision, ...draft }, change] = useDraft(() => ({
-    revision: existing?.revision,
+  const saveEdit = useSaveEdit("/report-schedules/{id}", existing);
+  const [draft, change] = useDraft(() => ({
     name: existing?.name ?? "",
     to: existing?.to.join(", ") ?? "",
     every: existing?.every ?? "month",
@@ -37,7 +38,7 @@ export function ScheduleForm({ existing, close }: ScheduleFormProps): JSX.Elemen
       to: parseEmailAddresses(draft.to),
     };
     await (existing
-      ? api.PUT("/report-schedules/{id}", { ...byId(existing.id, revision), body })
+      ? saveEdit(body, (request) => api.PUT("/report-schedules/{id}", request))
       : api.POST("/report-schedules", { body }));
     close();
   };

@@ -9,18 +9,18 @@ import type { ReportMail, ReportSchedule } from "../api/types";
 import { formatError } from "../errors";
 import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
+import { describeSelection } from "../parts/monitor-selection";
 import { Card, Nothing } from "../parts/page";
 import { full } from "../time";
-import type { State } from "../words";
+import { recreatedBy, type State } from "../words";
 import { ScheduleForm } from "./schedule-form";
-import { describeSelection } from "../parts/monitor-selection";
 
 const REFRESH_SECONDS = 5;
 
 function describeDeliveryStatus(email: ReportMail | undefined): [State, string] {
   if (!email) return ["unknown", "nothing sent yet"];
   if (email.sent_at) return ["up", `sent ${full(email.sent_at)}`];
-  if (!email.next_at) return ["down", "delivery failed, no more retries"];
+  if (!email.next_at) return ["down", "not sent, no more retries"];
 
   return email.failure
     ? ["degraded", `not sent, next attempt ${full(email.next_at)}`]
@@ -95,7 +95,7 @@ function ScheduleRow({ schedule, reload }: ScheduleRowProps): JSX.Element {
           </button>
           <Action
             class="button small"
-            sure={`Delete the schedule ${name}?`}
+            sure={`Delete the schedule ${name}? Emails that are still queued will be cancelled.${recreatedBy(schedule.source)}`}
             act={() => api.DELETE("/report-schedules/{id}", byId(id)).then(reload)}
           >
             Delete

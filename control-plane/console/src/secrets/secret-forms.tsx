@@ -1,16 +1,17 @@
 // Forms to create, rotate and edit a secret.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { answer, api, byId } from "../api/client";
+import { api, byId } from "../api/client";
+import { useSaveEdit } from "../api/save-edit";
 import type { Secret } from "../api/types";
+import { Field, Form } from "../parts/form";
 import {
   EMPTY_DRAFT,
   type SecretDraft,
-  toSecretDraft,
   toCreateRequest,
+  toSecretDraft,
   toUpdateRequest,
 } from "./draft";
-import { Field, Form } from "../parts/form";
 import { type DraftProps, SecretFields, ValueField } from "./secret-fields";
 
 interface SecretFormProps {
@@ -18,8 +19,8 @@ interface SecretFormProps {
   submitLabel: string;
   /** These fields show their validation errors next to their inputs. */
   inlineErrorFields: string[];
-  onSubmit: (draft: SecretDraft) => Promise<{ data?: Secret }>;
-  onSaved: (saved: Secret) => void;
+  onSubmit: (draft: SecretDraft) => Promise<unknown>;
+  onSaved: () => void;
   cancel?: () => void;
   children: (fieldProps: DraftProps) => ComponentChildren;
 }
@@ -36,7 +37,7 @@ function SecretForm({
   const [draft, setDraft] = useState(initial);
   return (
     <Form
-      send={() => answer(onSubmit(draft)).then(onSaved)}
+      send={() => onSubmit(draft).then(onSaved)}
       submit={submitLabel}
       cancel={cancel}
       shown={[...inlineErrorFields, draft.isManaged ? "source" : "value"]}
@@ -91,7 +92,7 @@ export function NewSecretForm({ onAdded }: { onAdded: () => void }): JSX.Element
 
 interface EditProps {
   secret: Secret;
-  onSaved: (saved: Secret) => void;
+  onSaved: () => void;
   cancel: () => void;
 }
 
@@ -116,8 +117,7 @@ export const RotateSecretForm = ({ secret, onSaved, cancel }: EditProps): JSX.El
 );
 
 export function EditSecretForm({ secret, onSaved, cancel }: EditProps): JSX.Element {
-  // Keep the original revision when the list refreshes, so that the API detects concurrent edits.
-  const [revision] = useState(secret.revision);
+  const saveEdit = useSaveEdit("/secrets/{id}", secret);
   return (
     <div class="sunken">
       <SecretForm
@@ -127,11 +127,7 @@ export function EditSecretForm({ secret, onSaved, cancel }: EditProps): JSX.Elem
         onSaved={onSaved}
         cancel={cancel}
         onSubmit={(draft) =>
-          api.PATCH("/secrets/{id}", {
-            ...byId(secret.id),
-            body: toUpdateRequest(draft),
-            headers: { "If-Match": `"${revision}"` },
-          })
+          saveEdit(toUpdateRequest(draft), (request) => api.PATCH("/secrets/{id}", request))
         }
       >
         {(fieldProps) => (

@@ -2,16 +2,17 @@
 import { KeyRound } from "lucide-preact";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { isAdmin, mayRotateSecret } from "../auth/permissions";
 import { api, byId, now } from "../api/client";
 import type { Me, Secret, SecretUse } from "../api/types";
+import { isAdmin, mayRotateSecret } from "../auth/permissions";
 import { copyToClipboard } from "../clipboard";
-import { href } from "../routes";
-import { secretReference } from "./draft";
-import { span } from "../time";
 import { Action } from "../parts/form";
-import { EditSecretForm, RotateSecretForm } from "./secret-forms";
 import { Time } from "../parts/time";
+import { leaveOrAsk } from "../parts/unsaved";
+import { href } from "../routes";
+import { span } from "../time";
+import { secretReference } from "./draft";
+import { EditSecretForm, RotateSecretForm } from "./secret-forms";
 
 /**
  * A secret's row lists the monitors and channels that use the secret. The list starts collapsed if
@@ -28,21 +29,18 @@ interface SecretRowProps {
 export function SecretRow({ secret, me, reload }: SecretRowProps): JSX.Element {
   const [openForm, setOpenForm] = useState<"rotate" | "change" | null>(null);
   const [status, setStatus] = useState("");
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
 
   const toggleForm = (form: "rotate" | "change") => (): void => {
     setStatus("");
-    setOpenForm(openForm === form ? null : form);
+    if (openForm === form) setOpenForm(null);
+    else void leaveOrAsk(() => setOpenForm(form), document.getElementById(secret.id) ?? undefined);
   };
 
-  const closeWithMessage =
-    (message: string) =>
-    (saved: Secret): void => {
-      setWarnings(saved.warnings ?? []);
-      setOpenForm(null);
-      setStatus(message);
-      reload();
-    };
+  const closeWithMessage = (message: string) => (): void => {
+    setOpenForm(null);
+    setStatus(message);
+    reload();
+  };
 
   const copyReference = async (): Promise<void> => {
     await copyToClipboard(secretReference(secret.name));
@@ -64,11 +62,6 @@ export function SecretRow({ secret, me, reload }: SecretRowProps): JSX.Element {
         <RefreshError secret={secret} />
         <SecretDetails secret={secret} />
         <span role="status">{status}</span>
-        {warnings.map((warning) => (
-          <p key={warning} role="alert" class="hint caution message">
-            {warning}
-          </p>
-        ))}
       </div>
       <div class="inline">
         <Action class="button small" act={copyReference}>

@@ -201,7 +201,7 @@ function TestEmailForm({ settings }: { settings?: SmtpSettingsChange }): JSX.Ele
   return (
     <Card class="spaced" title="Send a test email">
       {settings && <p>The test uses the settings in the form, but doesn't save them.</p>}
-      <Form send={handleSubmit} submit="Send test" shown={["to"]}>
+      <Form isQuery send={handleSubmit} submit="Send test" shown={["to"]}>
         {(problems) => (
           <TextField label="Recipient" name="to" problems={problems} value={to} change={setTo} />
         )}

@@ -5,12 +5,13 @@ import { api, byId, now } from "../api/client";
 import { all, useLoad, useRead } from "../api/load";
 import { reloadMe, usesTeams } from "../api/me";
 import type { Me, Member } from "../api/types";
-import { href } from "../routes";
-import { subjectName } from "../words";
 import { Action, Field, Form } from "../parts/form";
 import { Nothing } from "../parts/page";
 import { TeamsPicker } from "../parts/team-fields";
 import { Time } from "../parts/time";
+import { did } from "../parts/undo";
+import { href } from "../routes";
+import { subjectName } from "../words";
 
 interface UserDetailsProps {
   me: Me;
@@ -47,6 +48,7 @@ export function TeamsForm({ user, onDone }: { user: Member; onDone: () => void }
   const handleSubmit = async (): Promise<void> => {
     await api.PATCH("/people/{id}", { ...byId(user.id), body: { role: user.role, teams } });
     await reloadMe();
+    did(`Teams of ${user.email} saved.`);
     onDone();
   };
 
@@ -85,7 +87,7 @@ export function UserDetails({ me, user, reload }: UserDetailsProps): JSX.Element
         <p>
           <Action
             class="button small"
-            sure={`Reset 2FA for ${user.email}? Verify their identity before you continue.`}
+            sure={`Reset 2FA for ${user.email}? They will be signed out, and notified by email. Verify their identity before you continue.`}
             act={withReload(() => api.DELETE("/people/{id}/second-factor", byId(user.id)))}
           >
             Reset 2FA
@@ -97,7 +99,7 @@ export function UserDetails({ me, user, reload }: UserDetailsProps): JSX.Element
           Linked to <code>{user.subject}</code>{" "}
           <Action
             class="button small"
-            sure={`Unlink ${user.email} from SSO? Disabling their SSO account will no longer revoke their access.`}
+            sure={`Unlink ${user.email} from SSO? They will be signed out, and any suspension is lifted. Disabling their SSO account will no longer revoke their access.`}
             act={withReload(() => api.DELETE("/people/{id}/provider", byId(user.id)))}
           >
             Unlink

@@ -1,14 +1,15 @@
 // The form for creating or editing an SLO.
 import type { JSX } from "preact";
-import { api, byId } from "../api/client";
+import { api } from "../api/client";
 import { defaultLabels } from "../api/me";
+import { useSaveEdit } from "../api/save-edit";
+import { asTypedNumber } from "../api/typed-number";
 import type { NewObjective, Objective } from "../api/types";
 import { useDraft } from "../parts/use-draft";
 import { Form } from "../parts/form";
 import { CheckboxField, LOCAL_ZONE, SelectField, TextField, TimeZoneField } from "../parts/inputs";
 import { ChannelPicker } from "../parts/resource-pickers";
 import { ManagedAsCodeNotice } from "../settings/sources";
-import { parseTargetPercent } from "./budget";
 import { SelectionFields } from "../parts/monitor-selection";
 
 const INLINE_ERROR_FIELDS = [
@@ -32,8 +33,8 @@ interface ObjectiveFormProps {
 }
 
 export function ObjectiveForm({ existing, close }: ObjectiveFormProps): JSX.Element {
-  const [{ revision, isCalendarMonth, ...draft }, change] = useDraft(() => ({
-    revision: existing?.revision,
+  const saveEdit = useSaveEdit("/objectives/{id}", existing);
+  const [{ isCalendarMonth, ...draft }, change] = useDraft(() => ({
     isCalendarMonth: existing?.window === "month",
     name: existing?.name ?? "",
     title: existing?.title ?? "",
@@ -53,15 +54,13 @@ export function ObjectiveForm({ existing, close }: ObjectiveFormProps): JSX.Elem
     const body: NewObjective = {
       ...draft,
       title: draft.title.trim() || undefined,
-      // If the target isn't a number, send 0. The API rejects 0 with an error that explains the
-      // valid range.
-      target: parseTargetPercent(draft.target) || 0,
+      target: asTypedNumber(draft.target),
       latency: draft.latency.trim() || undefined,
       window: isCalendarMonth ? "month" : draft.window,
       time_zone: (isCalendarMonth && draft.time_zone.trim()) || undefined,
     };
     await (existing
-      ? api.PUT("/objectives/{id}", { ...byId(existing.id, revision), body })
+      ? saveEdit(body, (request) => api.PUT("/objectives/{id}", request))
       : api.POST("/objectives", { body }));
     close();
   };

@@ -12,6 +12,7 @@ import { budgetBadge, describeBudget, formatExactPercent } from "./budget";
 import { BudgetCurve } from "./budget-curve";
 import { ObjectiveForm } from "./objective-form";
 import { describeSelection } from "../parts/monitor-selection";
+import { recreatedBy } from "../words";
 
 function describeTarget({
   target,
@@ -120,7 +121,7 @@ export function ObjectiveRow({ objective, reload }: ObjectiveRowProps): JSX.Elem
           </button>
           <Action
             class="button small"
-            sure={`Delete the SLO ${name}? It will also be removed from reports for past months.`}
+            sure={`Delete the SLO ${name}? It will also be removed from reports for past months, and any open incident is resolved.${recreatedBy(objective.source)}`}
             act={remove}
           >
             Delete

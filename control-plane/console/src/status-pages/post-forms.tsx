@@ -23,6 +23,7 @@ import {
   type PostDetails,
   PostDetailsFields,
 } from "./post-fields";
+import { useSaveEdit } from "../api/save-edit";
 
 const KIND_OPTIONS = [
   ["incident", "Incident"],
@@ -210,7 +211,8 @@ interface EditPostFormProps {
 }
 
 export function EditPostForm({ post, page, onDone }: EditPostFormProps): JSX.Element {
-  const [{ id, revision, kind, ...stored }] = useState(post);
+  const [{ kind, ...stored }] = useState(post);
+  const saveEdit = useSaveEdit("/status-posts/{id}", post);
   const [draft, change] = useDraft(() => ({
     title: post.title,
     parts: post.parts,
@@ -251,7 +253,7 @@ export function EditPostForm({ post, page, onDone }: EditPostFormProps): JSX.Ele
         text,
       })),
     };
-    await api.PATCH("/status-posts/{id}", { ...byId(id, revision), body });
+    await saveEdit(body, (request) => api.PATCH("/status-posts/{id}", request));
     onDone();
   };
 

@@ -6,6 +6,8 @@ import type { NewStatusPage } from "../api/types";
 import { BASE_PATH } from "../base";
 
 const DEBOUNCE_MS = 400;
+const UNAVAILABLE_HTML = `<!doctype html><html lang="en"><title>Preview</title>
+<link rel="stylesheet" href="status.css"><main><p>No preview, because a field is incomplete or invalid.</p></main>`;
 const ROOT_STYLE_PATTERN = /<style>:root\{(.*?)\}<\/style>/;
 
 /** Fills in or omits empty fields, so that an incomplete draft can be previewed. */
@@ -39,8 +41,11 @@ export function StatusPagePreview({ page }: { page: NewStatusPage }): JSX.Elemen
       setHtml(preview.html);
     };
 
-    // Keep the last preview if the draft is invalid. Errors are reported when the user saves.
-    const timer = setTimeout(() => void load().catch(() => undefined), DEBOUNCE_MS);
+    // The last preview would misrepresent an invalid draft. Errors are reported when the user saves.
+    const clear = (): void => {
+      if (!controller.signal.aborted) setHtml(UNAVAILABLE_HTML);
+    };
+    const timer = setTimeout(() => void load().catch(clear), DEBOUNCE_MS);
 
     return () => {
       clearTimeout(timer);

@@ -25,6 +25,7 @@ use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tracing::{error, info, warn};
 use utoipa::ToSchema;
@@ -41,6 +42,10 @@ pub(super) struct BulkUpdateResponse {
     changed: u32,
     /// The monitors that were not updated because validation failed.
     pub(super) refused: Vec<RejectedMonitor>,
+    /// The number of selected monitors that each source manages. The source's next `apply`
+    /// overwrites this update. Omitted if no selected monitor has a source.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    managed: BTreeMap<String, u32>,
 }
 
 /// A monitor that could not be updated.
@@ -216,6 +221,9 @@ impl BulkEdit {
                 continue;
             };
 
+            if let Some(source) = &monitor.view.source {
+                *response.managed.entry(source.clone()).or_default() += 1;
+            }
             let name = monitor.row.spec.name.clone();
             let mut patch = self.changes[*change].clone();
             for path in self.newer_changes(ctx.tx, &monitor).await?.keys() {
@@ -315,7 +323,7 @@ async fn resume(api: &Api, progress: Progress, sealed: Vec<u8>) {
         discard(api, progress).await.ok();
         return;
     };
-    if let Ok(BulkUpdateResponse { changed, refused }) = edit.run(api, progress).await {
+    if let Ok(BulkUpdateResponse { changed, refused, .. }) = edit.run(api, progress).await {
         info!(changed, refused = refused.len(), "finished an interrupted bulk update");
     }
 }
