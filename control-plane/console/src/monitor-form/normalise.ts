@@ -1,5 +1,6 @@
 // Normalises user input in the monitor form, and suggests monitor names.
 import type { Kind } from "../api/types";
+import { splitTarget } from "../monitors/target";
 import { type FormValues, type MonitorDraft, valueAt, withValue } from "./field";
 
 const MAX_NAME_LENGTH = 63;
@@ -43,22 +44,7 @@ const IP_OR_LOCALHOST_PATTERN = /^([\d.]+|\[.*\]|localhost)$/;
 const API_PREFIX_PATTERN = /^(api|v\d+)?$/;
 const HEALTH_ENDPOINT_PATTERN = /^(health(z|-?check)?|(live|ready)z?|status|ping|up)$/;
 const PLAIN_WORD_SEGMENT_PATTERN = /^[a-z]{2,14}([-_][a-z]{2,14})?$/;
-/** Matches `user:password@`, even if the password contains `/` or `#`, but not `host:port`. */
-const URL_CREDENTIALS_PATTERN = /^[^:/?#@[]*:(?!\d*[/?#])[^@]*@/;
 const KINDS_WITH_URL_TARGET: Kind[] = ["http", "flow", "websocket"];
-
-/** Splits a URL or `host:port`. Credentials and the query string are dropped. */
-export function splitTarget(target: string): { host: string; port: string; segments: string[] } {
-  const [authority = "", ...segments] = target
-    .trim()
-    .replace(/^\w+:\/\//, "")
-    .replace(URL_CREDENTIALS_PATTERN, "")
-    .replace(/[?#].*/, "")
-    .split("/");
-
-  const [, host = "", port = ""] = /^(?:.*@)?(?:www\.)?(.*?)(?::(\d+))?$/.exec(authority) ?? [];
-  return { host, port, segments };
-}
 
 /**
  * Returns a short label such as `shop.example.com/checkout`. A URL may contain a secret. The label

@@ -1,8 +1,10 @@
 // The notices about backups at the top of a page.
 import type { JSX } from "preact";
 import { me } from "../api/me";
+import { lazy } from "../parts/lazy";
 import { path } from "../routes";
-import { BackupPassphrase } from "./backup-passphrase";
+
+const BackupPassphrase = lazy(async () => (await import("./backup-passphrase")).BackupPassphrase);
 
 /** The dashboard and the setup guide. Other pages would only repeat the request. */
 const PASSPHRASE_PAGES = ["/", "/start"];
