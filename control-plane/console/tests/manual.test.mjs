@@ -1,6 +1,6 @@
 // Tests for rendering the manual and for the console's help links.
 import assert from "node:assert/strict";
-import { readFileSync, readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
@@ -22,11 +22,10 @@ const pages = new Map(
 
 function linkExists(link) {
   const [path, anchor] = link.split("#");
-  const outline = pages.get(path)?.outline;
+  const page = pages.get(path);
 
   return (
-    outline !== undefined &&
-    (!anchor || outline.headings.some((heading) => heading.anchor === anchor))
+    page !== undefined && (!anchor || page.headings.some((heading) => heading.anchor === anchor))
   );
 }
 
@@ -84,7 +83,7 @@ test("headings have the anchors that GitHub gives them", () => {
   const { headings } = renderPage(
     "a.md",
     "# Limits\n## What's `public_url`, then?\n## Limits\n```sh\n# comment\n```",
-  ).outline;
+  );
   assert.deepEqual(
     headings.map(({ anchor }) => anchor),
     ["whats-public_url-then", "limits-1"],

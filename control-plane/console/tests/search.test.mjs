@@ -54,7 +54,7 @@ test("many matching monitors do not crowd out other results", () => {
     makeEntry("Monitor", `shop-${number}`),
   );
   const { results, hiddenCount } = rankEntries(
-    [makeEntry("Manual", "Shop"), ...monitors, makeEntry("Channel", "the shop")].map(
+    [makeEntry("Silence", "Moving the shop"), ...monitors, makeEntry("Channel", "the shop")].map(
       toIndexedEntry,
     ),
     "shop",
@@ -62,25 +62,9 @@ test("many matching monitors do not crowd out other results", () => {
 
   assert.deepEqual(
     results.slice(-2).map(({ kind }) => kind),
-    ["Channel", "Manual"],
+    ["Channel", "Silence"],
   );
   assert.equal(results.length + hiddenCount, 10_002);
-});
-
-test("manual results rank by title, then heading, then word frequency", () => {
-  const entries = [
-    makeEntry("Manual", "Install", { topics: "package agent" }),
-    makeEntry("Manual", "Regions", { topics: "agent package" }),
-    makeEntry("Manual", "Agent", { isSection: true, note: "Metrics" }),
-    makeEntry("Manual", "Run agents"),
-    makeEntry("Manual", "Drain", { isSection: true, note: "Run agents" }),
-  ];
-  assert.deepEqual(search(entries, "agent"), [
-    "Manual Run agents",
-    "Manual Agent",
-    "Manual Regions",
-    "Manual Install",
-  ]);
 });
 
 test("keywords find their pages", () => {

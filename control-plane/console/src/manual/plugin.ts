@@ -1,14 +1,13 @@
-// A Vite plugin for importing the Markdown files in docs/. An import returns the page's HTML. With
-// the `?outline` suffix, it returns the page's outline instead.
+// A Vite plugin for importing the Markdown files in docs/. An import returns a `ManualPage`.
 import type { Plugin } from "vite";
-import { renderPage } from "./render.ts";
+import { type ManualPage, renderPage } from "./render.ts";
 
-const DOCS_MODULE_PATTERN = /^.*\/docs\/(.+\.md)(\?outline)?$/;
+const DOCS_MODULE_PATTERN = /^.*\/docs\/(.+\.md)$/;
 /** Matches relative image paths. Code samples never match, because their quotes are escaped. */
 const LOCAL_IMAGE_PATTERN = /(?<=<img src=")([^":]+)(?=")/;
 
 /** Generates a module that imports the page's images, so that Vite bundles them as assets. */
-function generatePageModule(html: string): string {
+function generatePageModule({ title, headings, html }: ManualPage): string {
   // Splitting on a capture group puts the image paths at the odd indexes.
   const parts = html.split(LOCAL_IMAGE_PATTERN);
   const imports = parts.flatMap((part, index) =>
@@ -17,21 +16,16 @@ function generatePageModule(html: string): string {
   const expressions = parts.map((part, index) =>
     index % 2 ? `picture${index}` : JSON.stringify(part),
   );
-  return `${imports.join("\n")}\nexport default ${expressions.join(" + ")};`;
+  const outline = JSON.stringify({ title, headings });
+  return `${imports.join("\n")}\nexport default { ...${outline}, html: ${expressions.join(" + ")} };`;
 }
 
 export const manualPlugin = (): Plugin => ({
   name: "manual",
   transform(text, id) {
-    const [, file, isOutline] = DOCS_MODULE_PATTERN.exec(id) ?? [];
+    const [, file] = DOCS_MODULE_PATTERN.exec(id) ?? [];
     if (!file) return null;
 
-    const { outline, html } = renderPage(file, text);
-
-    return {
-      code: isOutline ? `export default ${JSON.stringify(outline)};` : generatePageModule(html),
-      map: null,
-      moduleType: "js",
-    };
+    return { code: generatePageModule(renderPage(file, text)), map: null, moduleType: "js" };
   },
 });

@@ -9,15 +9,9 @@ export interface Heading {
   anchor: string;
 }
 
-export interface PageOutline {
+export interface ManualPage {
   title: string;
   headings: Heading[];
-  /** The words that occur repeatedly on the page, most frequent first. */
-  topics: string;
-}
-
-export interface RenderedPage {
-  outline: PageOutline;
   /** The page body, without its title. Internal links start with `/ui/`. */
   html: string;
 }
@@ -26,10 +20,6 @@ const DOCS_ROOT = "/docs/";
 /** Files in docs/ that the control plane already serves at another URL. */
 const SERVED_FILE_URLS: Record<string, string> = { "/docs/openapi.json": "/api/v1/openapi.json" };
 const FOCUSABLE_ATTRIBUTE = 'tabindex="0"';
-
-const TOPIC_PATTERN = /[a-z][a-z0-9_]{3,}/g;
-const MIN_TOPIC_OCCURRENCES = 2;
-const MAX_TOPICS = 80;
 
 const markdown = new MarkdownIt({ html: true });
 const { escapeHtml } = markdown.utils;
@@ -57,20 +47,6 @@ const toPlainText = (inline: Token | undefined): string =>
     .filter(({ type }) => type === "text" || type === "code_inline")
     .map(({ content }) => content)
     .join("");
-
-function extractTopics(tokens: Token[]): string {
-  const counts = new Map<string, number>();
-  for (const word of tokens.map(toPlainText).join(" ").toLowerCase().match(TOPIC_PATTERN) ?? []) {
-    counts.set(word, (counts.get(word) ?? 0) + 1);
-  }
-
-  return [...counts]
-    .filter(([, count]) => count >= MIN_TOPIC_OCCURRENCES)
-    .sort((a, b) => b[1] - a[1])
-    .slice(0, MAX_TOPICS)
-    .map(([word]) => word)
-    .join(" ");
-}
 
 /**
  * Rewrites a Markdown link so that it works in the console. The console can't open source files, so
@@ -103,7 +79,7 @@ function rewriteLinks(inline: Token[], file: string): void {
 }
 
 /** `file` is the page's path in docs/. */
-export function renderPage(file: string, text: string): RenderedPage {
+export function renderPage(file: string, text: string): ManualPage {
   const tokens = markdown.parse(text, {});
   const slugger = new Slugger();
   const headings: Heading[] = [];
@@ -128,12 +104,9 @@ export function renderPage(file: string, text: string): RenderedPage {
   const titleIndex = tokens.findIndex(({ tag }) => tag === "h1");
   if (titleIndex >= 0) tokens.splice(titleIndex, 3);
 
-  const title = headings.find(({ level }) => level === 1)?.text ?? file;
-  const outline = {
-    title,
+  return {
+    title: headings.find(({ level }) => level === 1)?.text ?? file,
     headings: headings.filter(({ level }) => level > 1),
-    topics: extractTopics(tokens),
+    html: markdown.renderer.render(tokens, markdown.options, {}),
   };
-
-  return { outline, html: markdown.renderer.render(tokens, markdown.options, {}) };
 }

@@ -1,11 +1,11 @@
 // Displays the manual, which is embedded in the binary so that it works without internet access.
 import type { JSX } from "preact";
 import { signedIn } from "../api/client";
-import { useRead } from "../api/load";
+import { BASE_PATH } from "../base";
 import "../manual/manual.css";
 import { MANUAL_PAGES } from "../manual/pages";
 import type { Heading } from "../manual/render";
-import { ChunkLoadError } from "../parts/lazy";
+import { ManualSearchBox, manualQuery } from "../manual/search-box";
 import { Page } from "../parts/page";
 import { href, path } from "../routes";
 
@@ -14,7 +14,7 @@ const INDEX_PATH = "/manual";
 export function ManualViewer(): JSX.Element {
   const pagePath = path.value.replace(/\/$/, "");
   const page = MANUAL_PAGES.get(pagePath);
-  const { data, error } = useRead(pagePath, async () => page?.html());
+  const html = page?.html.replaceAll('href="/', `href="${BASE_PATH}/`);
   const breadcrumb = pagePath === INDEX_PATH ? undefined : (["Manual", INDEX_PATH] as const);
   const signInLink = !signedIn.value && (
     <a class="button" href={href("/")}>
@@ -24,11 +24,11 @@ export function ManualViewer(): JSX.Element {
 
   return (
     <Page title={page?.title ?? "Not found"} under={breadcrumb} actions={signInLink}>
+      <ManualSearchBox />
       {!page && <p class="nothing">This page of the manual does not exist.</p>}
-      {error && <ChunkLoadError />}
-      {page && data !== undefined && (
+      {page && html && manualQuery().trim() === "" && (
         <div key={pagePath} class="manual">
-          <article class="card" dangerouslySetInnerHTML={{ __html: data }} />
+          <article class="card" dangerouslySetInnerHTML={{ __html: html }} />
           <TableOfContents
             pagePath={pagePath}
             headings={page.headings.filter(({ level }) => level === 2)}

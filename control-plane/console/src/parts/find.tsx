@@ -36,7 +36,7 @@ function Search(): JSX.Element {
   };
   return (
     <div class="find">
-      <input ref={setInput} aria-label="Search" placeholder="Search monitors, settings and the manual" autocomplete="off" autocapitalize="off" spellcheck={false} enterkeyhint="go"
+      <input ref={setInput} aria-label="Search" placeholder="Search monitors, labels, settings and the manual" autocomplete="off" autocapitalize="off" spellcheck={false} enterkeyhint="go"
         onKeyDown={press} onInput={(event) => setTyped({ text: event.currentTarget.value, isEntered: false })} />
       {input && <Results input={input} text={text.trim()} isSubmitted={isEntered} onNavigate={open} />}
     </div>

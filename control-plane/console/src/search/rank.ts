@@ -1,4 +1,4 @@
-// Matches search entries against a query and ranks the results.
+// Matches and ranks resources, pages and settings by name. The manual has a full-text search instead.
 import { ORDER, type State } from "../words";
 
 /** The kinds of search result, in priority order. The order breaks ties between equal matches. */
@@ -36,10 +36,6 @@ export interface SearchEntry {
   /** Related search terms, which are never displayed. */
   keywords?: readonly string[];
   state?: State;
-  /** For a manual page, its most common words in descending order of frequency. */
-  topics?: string;
-  /** Whether this is a section of a manual page. If so, `note` is the page's title. */
-  isSection?: boolean;
 }
 
 /** A search entry with its text normalised for matching. */
@@ -59,7 +55,7 @@ export interface RankedResults {
 }
 
 /** Stops results of one kind, such as monitors, from crowding out the rest. */
-const MAX_RESULTS_PER_KIND = 6;
+export const MAX_RESULTS_PER_KIND = 6;
 const MAX_INCIDENT_RESULTS = 3;
 
 /** Ignores case and punctuation, so that `Orders API` matches `orders-api`. */
@@ -77,7 +73,7 @@ export function toIndexedEntry(entry: SearchEntry): IndexedEntry {
     entry,
     names,
     keywords,
-    searchText: ` ${[...names, ...keywords, normalise(entry.note ?? entry.topics ?? "")].join(" ")}`,
+    searchText: ` ${[...names, ...keywords, normalise(entry.note ?? "")].join(" ")}`,
   };
 }
 
@@ -90,10 +86,6 @@ export function findByName(
 }
 
 const EXACT_MATCH_RANK = 0;
-/** A rank at or below this value means that the query matched the entry's name or a keyword. */
-const WORST_NAME_MATCH_RANK = 3;
-/** Added to the rank of pages from the manual, so that they are listed after other results. */
-const DOCS_RANK_PENALTIES = { title: 10, heading: 20, text: 30 };
 
 /** Ranks how well the entry matches, where 0 is best. Returns undefined if it doesn't match. */
 function rankMatch(
@@ -113,7 +105,7 @@ function rankMatch(
 
   // The conditions are ordered from best match to worst. The rank is the index of the first
   // condition that is true.
-  const rank = [
+  return [
     names.includes(text),
     keywords.includes(text),
     names.some((name) => name.startsWith(text)),
@@ -121,19 +113,6 @@ function rankMatch(
     words.every((word) => searchText.includes(` ${word}`)),
     true,
   ].indexOf(true);
-  if (entry.kind !== "Manual") return rank;
-
-  const wordsInName = words.filter((word) => names.some((name) => name.includes(word)));
-  if (entry.isSection) {
-    return wordsInName.length > 0 ? DOCS_RANK_PENALTIES.heading + rank : undefined;
-  }
-  if (rank <= WORST_NAME_MATCH_RANK) return DOCS_RANK_PENALTIES.title + rank;
-
-  const wordPositions = words.map((word) => searchText.indexOf(` ${word}`));
-
-  return wordPositions.includes(-1) && wordsInName.length === 0
-    ? undefined
-    : DOCS_RANK_PENALTIES.text + Math.max(...wordPositions);
 }
 
 const stateRank = ({ state }: SearchEntry): number => ORDER.indexOf(state ?? "up");

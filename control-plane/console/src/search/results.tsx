@@ -5,25 +5,27 @@ import { live, silentSince } from "../api/board";
 import { hasRole, mayCreate, mayEdit, me } from "../api/me";
 import { kindValues } from "../api/types";
 import { formatError } from "../errors";
+import type { ManualHit } from "../manual/search";
+import { useManualSearch } from "../manual/use-search";
 import { Glyph } from "../parts/glyph";
 import { href, path, query } from "../routes";
 import { ORDER } from "../words";
+import { MAIN_PAGES, pageEntries } from "./pages";
 import {
-  type ResourceList,
+  findByName,
+  type IndexedEntry,
+  type RankedResults,
+  rankEntries,
+  type SearchEntry,
+  toIndexedEntry,
+} from "./rank";
+import {
   indexMonitor,
+  type ResourceList,
   useMonitorIncidents,
   useResourceLists,
 } from "./resources";
-import { MANUAL_ENTRIES } from "./manual";
-import { MAIN_PAGES, pageEntries } from "./pages";
-import {
-  type SearchEntry,
-  type IndexedEntry,
-  type RankedResults,
-  toIndexedEntry,
-  findByName,
-  rankEntries,
-} from "./rank";
+import { selectorResults } from "./selectors";
 import { type MonitorFormLink, newMonitorFormLink, settingEntries } from "./settings";
 
 export interface SearchResultsProps {
@@ -38,6 +40,7 @@ export interface SearchResultsProps {
 }
 
 const MAX_UNHEALTHY_MONITORS = 6;
+const MAX_MANUAL_RESULTS = 5;
 const LISTBOX_ID = "find-results";
 
 function defaultResults(monitors: IndexedEntry[]): RankedResults {
@@ -77,6 +80,13 @@ function currentMonitorFormLink(): MonitorFormLink | undefined {
   );
 }
 
+const manualEntry = ({ title, heading, to }: ManualHit): SearchEntry => ({
+  kind: "Manual",
+  name: heading || title,
+  note: heading ? title : undefined,
+  to,
+});
+
 function useSearchResults(text: string): RankedResults & { lists: ResourceList[] } {
   const board = live.value;
   const monitors = useMemo(() => [...(board?.items.values() ?? [])].map(indexMonitor), [board]);
@@ -100,11 +110,24 @@ function useSearchResults(text: string): RankedResults & { lists: ResourceList[]
     ...useResourceLists(text !== ""),
     useMonitorIncidents(findByName(monitors, text)?.aliases?.[0]),
   ];
+  const manual = useManualSearch(text);
   if (text === "") return { ...defaultResults(monitors), lists: [] };
 
+  const selected = selectorResults(text, [...(board?.items.values() ?? [])]);
+  if (selected) return { ...selected, lists: [] };
+
+  const ranked = rankEntries([...lists.flatMap(({ entries }) => entries), ...pages], text);
+  const manualEntries = manual.hits
+    .filter((hit) => !ranked.results.some(({ to }) => to === hit.to))
+    .slice(0, MAX_MANUAL_RESULTS)
+    .map(manualEntry);
+  // The manual's results come last, so Enter waits for them only if there are no others.
+  const isLoading = manual.isLoading && ranked.results.length === 0;
+
   return {
-    ...rankEntries([...lists.flatMap(({ entries }) => entries), ...pages, ...MANUAL_ENTRIES], text),
-    lists,
+    ...ranked,
+    results: [...ranked.results, ...manualEntries],
+    lists: [...lists, { name: "the manual", entries: [], isLoading, error: manual.error }],
   };
 }
 
