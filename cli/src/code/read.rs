@@ -3,10 +3,10 @@
 use super::defaults::{self, Defaults, is_defaults};
 use super::kind::Kind;
 use super::{parse, source};
-use crate::import::is_foreign_format;
 use crate::malformed::MalformedFileError;
 use crate::print;
 use anyhow::{Context, Result, bail};
+use hyperverge_import::detect::{OWN_FORMAT, detect_contents};
 use hyperverge_import::format_yaml_error;
 use hyperverge_import::variables::{self, Environment, UnsetVariable};
 use hyperverge_platform::text;
@@ -263,7 +263,9 @@ fn read_file(path: &Path) -> Result<Vec<Resource>> {
     })?;
     let is_resource =
         |(_, fields): &(u64, Value)| fields.get("kind").or(fields.get("target")).is_some();
-    if !entries.iter().any(is_resource) && is_foreign_format(&bytes) {
+    if !entries.iter().any(is_resource)
+        && !matches!(detect_contents([&bytes[..]]), OWN_FORMAT | "urls")
+    {
         print::stderr_line(&format!("To convert {name}, run `hyperverge import {name}`."));
     }
     entries.into_iter().map(to_resource).collect()

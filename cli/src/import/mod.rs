@@ -3,7 +3,7 @@
 //!
 //! | Step | Modules |
 //! |---|---|
-//! | Read a document and the files it references | `detect`, `source` |
+//! | Read a document and the files it references | `source` |
 //! | Restore the options of the previous import into the directory | `state`, `identity` |
 //! | Apply API changes while preserving manual edits | `update`, `merge`, `safeguards`, `text` |
 //! | Find moved files, and replace the files of other formats | `locate`, `overwrite` |
@@ -12,7 +12,6 @@
 
 mod command;
 mod credentials;
-mod detect;
 mod identity;
 mod locate;
 mod merge;
@@ -38,7 +37,6 @@ use serde::de::DeserializeOwned;
 use state::ImportState;
 
 pub use command::Command;
-pub(crate) use detect::{OWN_FORMAT, detect_format, is_foreign_format};
 
 pub(crate) async fn run(command: Command) -> Result<()> {
     let (imported, destination) = match command {

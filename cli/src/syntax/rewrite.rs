@@ -1,7 +1,7 @@
 //! Rewrites the documented short forms, such as `get monitors` and `import FILE`, to `NOUN VERB`.
 
-use crate::import::{OWN_FORMAT, detect_format};
 use clap::Command;
+use hyperverge_import::detect::{OWN_FORMAT, detect_format};
 
 /// Options that take a value, and that may precede the command.
 const GLOBAL_OPTIONS: [&str; 3] = ["--ca-file", "--context", "--fingerprint"];

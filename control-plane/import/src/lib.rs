@@ -5,7 +5,7 @@
 //!
 //! | Step | Modules |
 //! |---|---|
-//! | Read the files and locate the configuration | `disk` or `upload`, `file`, `documents` |
+//! | Read the files and locate the configuration | `detect`, `disk` or `upload`, `file`, `documents` |
 //! | Deserialise each entry, recording unused keys | `lenient` |
 //! | Build a `MonitorSpec` | The format's own module, and `draft` |
 //! | Fix or remove invalid settings | `sanitize` |
@@ -17,6 +17,7 @@ mod api;
 mod blackbox;
 mod channel;
 pub mod curl;
+pub mod detect;
 pub mod disk;
 mod documents;
 mod draft;

@@ -27,7 +27,9 @@ export const DEFAULT_IMPORT_OPTIONS = {
 };
 
 export type ImportDraft = typeof DEFAULT_IMPORT_OPTIONS & {
-  format: ImportFormat;
+  format: ImportFormat | "auto";
+  /** Whether the API chose `format`. Other files then need another detection. */
+  isDetected?: boolean;
   files: File[];
   variables: Record<string, string>;
 };
@@ -92,7 +94,7 @@ const encodeFile = (file: File): Promise<ImportFile> =>
   });
 
 export const buildImportRequest = async (draft: ImportDraft): Promise<ImportRequest> => ({
-  format: draft.format,
+  format: draft.format === "auto" ? undefined : draft.format,
   files: await Promise.all(filesToUpload(draft).map(encodeFile)),
   variables: draft.variables,
   ...toRequestOptions(draft),

@@ -3,17 +3,18 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { defaultTeam, mayCreate, me } from "../api/me";
-import { type ImportFormat, type ImportResult, importFormatValues } from "../api/types";
-import { type ImportDraft, DEFAULT_IMPORT_OPTIONS, buildImportRequest } from "../import/request";
-import { Field, Form } from "../parts/form";
+import { type ImportResult, importFormatValues } from "../api/types";
 import { ImportOptions } from "../import/options";
 import { ImportPreview } from "../import/preview";
 import { AllowedWriteFields, MissingValueFields } from "../import/report";
+import { buildImportRequest, DEFAULT_IMPORT_OPTIONS, type ImportDraft } from "../import/request";
+import { Field, Form } from "../parts/form";
 import { SelectField } from "../parts/inputs";
 import { Card, Nothing, Page } from "../parts/page";
 import { SecretInput } from "../secrets/secret-input";
 
-const FORMAT_LABELS: Record<ImportFormat, string> = {
+const FORMAT_LABELS: Record<ImportDraft["format"], string> = {
+  auto: "Detect automatically",
   "uptime-kuma": "Uptime Kuma: kuma.db or a JSON backup",
   gatus: "Gatus: YAML configuration",
   openstatus: "openstatus: openstatus.yaml",
@@ -26,7 +27,7 @@ const FORMAT_LABELS: Record<ImportFormat, string> = {
 function ImportForm(): JSX.Element {
   const [draft, setDraft] = useState<ImportDraft>({
     ...DEFAULT_IMPORT_OPTIONS,
-    format: "uptime-kuma",
+    format: "auto",
     files: [],
     variables: {},
   });
@@ -36,18 +37,21 @@ function ImportForm(): JSX.Element {
   const change = (changes: Partial<ImportDraft>): void =>
     setDraft((previous) => ({ ...previous, ...changes }));
 
+  const detectsFormat = draft.format === "auto" || draft.isDetected;
+
   const handleSubmit = async (): Promise<void> => {
     setPreview(undefined);
     const result = await answer(api.POST("/imports", { body: await buildImportRequest(draft) }));
-    setPreview({ draft, result });
-    if (result.variables.length > 0) {
-      change({
-        variables: {
-          ...draft.variables,
-          ...Object.fromEntries(result.variables.map((name) => [name, ""])),
-        },
-      });
-    }
+    const previewed = { ...draft, format: result.format, isDetected: detectsFormat };
+    const unsetVariables = Object.fromEntries(result.variables.map((name) => [name, ""]));
+    const next =
+      result.variables.length > 0
+        ? { ...previewed, variables: { ...draft.variables, ...unsetVariables } }
+        : previewed;
+
+    setPreview({ draft: previewed, result });
+    // Keep any edit made during the request. The preview then doesn't match, and stays hidden.
+    setDraft((current) => (current === draft ? next : current));
   };
 
   const report =
@@ -59,17 +63,19 @@ function ImportForm(): JSX.Element {
   return (
     <>
       <Card title="Import source">
-        <Form send={handleSubmit} submit="Preview" shown={["files", "base_url", "prefix"]}>
+        <Form send={handleSubmit} submit="Preview" isQuery shown={["files", "base_url", "prefix"]}>
           {(problems) => (
             <>
               <div class="columns">
                 <SelectField
                   label="Format"
                   name="format"
-                  options={importFormatValues}
+                  options={["auto", ...importFormatValues]}
                   optionLabels={FORMAT_LABELS}
                   value={draft.format}
-                  change={(format) => change({ ...DEFAULT_IMPORT_OPTIONS, format, variables: {} })}
+                  change={(format) =>
+                    change({ ...DEFAULT_IMPORT_OPTIONS, format, isDetected: false, variables: {} })
+                  }
                 />
                 <Field
                   label="Files"
@@ -83,6 +89,7 @@ function ImportForm(): JSX.Element {
                     disabled={draft.urls.trim() !== ""}
                     onChange={(event) =>
                       change({
+                        ...(detectsFormat && { ...DEFAULT_IMPORT_OPTIONS, format: "auto" }),
                         files: [...(event.currentTarget.files ?? [])],
                         variables: {},
                         allowedWrites: [],

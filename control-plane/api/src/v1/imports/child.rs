@@ -6,6 +6,7 @@ use crate::limits::{
     IMPORT_MEMORY_LIMIT, IMPORT_TIMEOUT, MAX_IMPORT_FILE_NAME_BYTES, MAX_IMPORT_FILES,
 };
 use base64::prelude::{BASE64_STANDARD, Engine};
+use hyperverge_import::detect::{OWN_FORMAT, detect_contents};
 use hyperverge_import::upload::{self, File, Format};
 use hyperverge_import::{openapi, postman};
 use hyperverge_platform::os::{limit_memory, lower_rlimit};
@@ -39,11 +40,15 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
         ));
     }
 
-    let format = parse_format(request)?;
-    let files = files.into_iter().enumerate().map(decode_file).collect::<Result<_, _>>()?;
-    let conversion_result = upload::convert(format, files, &variables).await;
-    let conversion = conversion_result
-        .map_err(|error| ImportError::new("files", format!("cannot be imported: {error:#}")))?;
+    let files: Vec<_> = files.into_iter().enumerate().map(decode_file).collect::<Result<_, _>>()?;
+    let (format, note) = match request.format {
+        Some(format) => (format, String::new()),
+        None => detect_format(&files).map(|(format, name)| (format, format!(" as {name}")))?,
+    };
+    let conversion = upload::convert(with_options(format, request)?, files, &variables).await;
+    let conversion = conversion.map_err(|error| {
+        ImportError::new("files", format!("cannot be imported{note}: {error:#}"))
+    })?;
 
     let to_omissions = |lines: Vec<_>| {
         lines
@@ -52,6 +57,7 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
             .collect()
     };
     Ok(ImportResult {
+        format,
         resources: conversion.resources,
         left_out: to_omissions(conversion.skipped),
         warnings: to_omissions(conversion.warnings),
@@ -60,24 +66,25 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
     })
 }
 
-fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
+/// Returns the format of `files`, and its name.
+fn detect_format(files: &[File]) -> Result<(ImportFormat, &'static str), ImportError> {
+    let name = detect_contents(files.iter().map(|file| &file.content[..]));
+    let advice = match serde_json::from_value(name.into()) {
+        Ok(format) => return Ok((format, name)),
+        Err(_) if name == OWN_FORMAT => "use `hyperverge apply` for HyperVerge's own files",
+        Err(_) => "paste a curl command into a new monitor, or use `hyperverge import curl`",
+    };
+    Err(ImportError::new("files", format!("cannot be imported: {advice}")))
+}
+
+fn with_options(format: ImportFormat, request: ImportRequest) -> Result<Format, ImportError> {
     let non_empty = |text: Option<String>| {
         text.map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
     };
-    let ImportRequest {
-        tags,
-        paths,
-        operations,
-        exclude,
-        no_formats,
-        no_content_type,
-        all_methods,
-        ..
-    } = request;
     let values = Vec::from_iter(request.values);
     let prefix = non_empty(request.prefix);
 
-    Ok(match request.format {
+    Ok(match format {
         ImportFormat::UptimeKuma => Format::UptimeKuma,
         ImportFormat::Gatus => Format::Gatus,
         ImportFormat::Openstatus => Format::Openstatus,
@@ -87,28 +94,27 @@ fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
             environments: Vec::new(),
             values,
             prefix,
-            exclude,
+            exclude: request.exclude,
             allow_writes: request.allow_writes,
             approved_writes: Vec::new(),
-            all_methods,
+            all_methods: request.all_methods,
         }),
         ImportFormat::Openapi => {
             let base_url =
                 non_empty(request.base_url).as_deref().map(openapi::base_url).transpose();
             let base_url =
                 base_url.map_err(|error| ImportError::new("base_url", error.to_string()))?;
-            let credentials = non_empty(request.credentials);
             Format::Openapi(openapi::Options {
                 base_url,
                 values,
                 prefix,
-                tags,
-                paths,
-                operations,
-                exclude,
-                credentials,
-                no_formats,
-                no_content_type,
+                tags: request.tags,
+                paths: request.paths,
+                operations: request.operations,
+                exclude: request.exclude,
+                credentials: non_empty(request.credentials),
+                no_formats: request.no_formats,
+                no_content_type: request.no_content_type,
             })
         }
     })

@@ -33,7 +33,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 #[derive(Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 struct ImportRequest {
-    format: ImportFormat,
+    /// Detected from the contents of the files if omitted.
+    format: Option<ImportFormat>,
     /// The files to convert, totalling less than 24 MiB. Most formats accept a single file. `gatus`
     /// and `blackbox` accept several, and `postman` also accepts environment files.
     #[schema(min_items = 1, max_items = 200)]
@@ -81,7 +82,7 @@ struct ImportRequest {
 }
 
 /// The tool or file format to import from.
-#[derive(Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "kebab-case")]
 enum ImportFormat {
     UptimeKuma,
@@ -107,6 +108,8 @@ struct ImportFile {
 /// The result of converting the uploaded files.
 #[derive(Serialize, utoipa::ToSchema)]
 struct ImportResult {
+    /// The requested or detected format.
+    format: ImportFormat,
     /// Resources to pass to `POST /apply`. Any secrets in the files are included in plain text.
     #[schema(value_type = Vec<Object>)]
     resources: Vec<Value>,

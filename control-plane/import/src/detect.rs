@@ -1,5 +1,6 @@
-//! Guesses the format of the input to `hyperverge import`. The importer itself reports any mistake.
+//! Guesses the format of a file to import. The importer itself reports any mistake.
 
+use crate::uptime_kuma::SQLITE_MAGIC;
 use hyperverge_platform::text::decode_lossy;
 use std::fs::File;
 use std::io::Read;
@@ -11,7 +12,7 @@ const MAX_SAMPLE_BYTES: u64 = 4 * 1024 * 1024;
 const MAX_SAMPLE_FILES: usize = 50;
 
 /// The format of our own resource files, which are applied instead of converted.
-pub(crate) const OWN_FORMAT: &str = "hyperverge";
+pub const OWN_FORMAT: &str = "hyperverge";
 
 /// Keys that identify a JSON or YAML format. API descriptions come first, because they can contain
 /// any other key.
@@ -28,7 +29,7 @@ const KEYS: [(&str, &str); 8] = [
 
 /// Returns the subcommand that imports `input`, or `None` unless it is a path, a URL or a curl
 /// command.
-pub(crate) fn detect_format(input: &str) -> Option<&'static str> {
+pub fn detect_format(input: &str) -> Option<&'static str> {
     let path = Path::new(input);
     if path.is_dir() {
         let files = path.read_dir().ok()?.flatten().take(MAX_SAMPLE_FILES);
@@ -46,9 +47,9 @@ pub(crate) fn detect_format(input: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns `true` if `content` is recognisably another tool's file.
-pub(crate) fn is_foreign_format(content: &[u8]) -> bool {
-    !matches!(detect_content(content), OWN_FORMAT | "urls")
+/// Returns the first recognisable format among `files`, or `urls`.
+pub fn detect_contents<'a>(files: impl IntoIterator<Item = &'a [u8]>) -> &'static str {
+    files.into_iter().map(detect_content).find(|format| *format != "urls").unwrap_or("urls")
 }
 
 fn detect_file(path: &Path) -> Option<&'static str> {
@@ -60,7 +61,7 @@ fn detect_file(path: &Path) -> Option<&'static str> {
 }
 
 fn detect_content(sample: &[u8]) -> &'static str {
-    if sample.starts_with(b"SQLite format 3") {
+    if sample.starts_with(SQLITE_MAGIC) {
         return "uptime-kuma";
     }
     let text = decode_lossy(sample);
