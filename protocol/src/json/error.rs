@@ -87,9 +87,16 @@ impl de::Error for DeserializeError {
     }
 
     fn invalid_type(found: Unexpected, expected: &dyn Expected) -> Self {
-        // Omit the allowed range, which is not helpful when the value is not even a number.
         let expected = expected.to_string();
         let expected = describe_expected(&expected);
+        // A field that is described by an example may accept other numbers than this one.
+        let is_number =
+            matches!(found, Unexpected::Unsigned(_) | Unexpected::Signed(_) | Unexpected::Float(_));
+        if is_number && expected.contains("such as") {
+            return Self::new(format!("must be {expected}"));
+        }
+
+        // Omit the allowed range, which is not helpful when the value is not even a number.
         let expected =
             if expected.starts_with("a whole number") { "a whole number" } else { expected };
         Self::new(format!("must be {expected}, not {}", describe_unexpected(found)))

@@ -66,6 +66,9 @@ impl<'de> NodeDeserializer<'de> {
         };
         match text.strip_suffix(".0").unwrap_or(&text).parse::<i64>() {
             Ok(number) => visitor.visit_i64(number),
+            Err(_) if text.parse().is_ok_and(|number: f64| number.abs() >= 1e18) => {
+                Err(DeserializeError::new("must have at most 18 digits"))
+            }
             Err(_) => Err(DeserializeError::new("must be a whole number")),
         }
     }
