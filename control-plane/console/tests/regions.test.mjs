@@ -326,6 +326,20 @@ test("a flapping incident is neither red nor green while its monitor is up", () 
   assert.equal(incidentState({ ...incident, flapping: { resolves_at: null } }), "down");
 });
 
+test("an incident that isn't about a monitor says what is wrong instead of No data", () => {
+  for (const [kind, cause, state, badge] of [
+    ["channel", "delivery", "degraded", "Delivery failing"],
+    ["database", "disk", "degraded", "Needs attention"],
+    ["secret", "refresh", "degraded", "Refresh failed"],
+    ["region", "silent", "unknown", "Offline"],
+    ["agent", "quarantined", "unknown", "Quarantined"],
+    ["monitor", "silent", "unknown", "No data"],
+  ]) {
+    const incident = { verdict: "unknown", subject: { kind }, cause, regions: [] };
+    assert.deepEqual([incidentState(incident), incidentBadge(incident)], [state, badge]);
+  }
+});
+
 test("decision reasons omit the vote count", () => {
   const voteSummary = "0 of 3 regions down; the quorum is 2";
   const reasons = [voteSummary, `the verdict is up: ${voteSummary}`, "it did not get worse"];

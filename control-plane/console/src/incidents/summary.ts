@@ -10,10 +10,22 @@ const MAX_REGION_NAMES = 2;
 const HEARTBEAT_REGION = "the job";
 
 const BADGE_TEXT_BY_SUBJECT_KIND: Record<string, string> = {
+  channel: "Delivery failing",
+  database: "Needs attention",
   secret: "Refresh failed",
   latency: "Slower than usual",
   objective: "High burn rate",
 };
+
+/** For incidents about an agent or a region. */
+const BADGE_TEXT_BY_FLEET_CAUSE: Record<string, string> = {
+  silent: "Offline",
+  quarantined: "Quarantined",
+  discredited: "Unreliable",
+};
+
+/** These subjects have no verdict, so the API reports `unknown` while they are failing. */
+const SUBJECTS_WITHOUT_CHECKS = ["channel", "database", "secret"];
 
 const CAUSE_LABELS: Record<string, string> = {
   parent: "dependency",
@@ -41,8 +53,10 @@ export function incidentState({
   verdict,
   end,
   flapping,
-}: Pick<Incident, "resolved_at" | "verdict" | "end" | "flapping">): State {
+  subject,
+}: Pick<Incident, "resolved_at" | "verdict" | "end" | "flapping" | "subject">): State {
   if (resolved_at) return end?.reason ? "unknown" : "up";
+  if (verdict === "unknown" && SUBJECTS_WITHOUT_CHECKS.includes(subject.kind)) return "degraded";
   return verdict === "up" || flapping?.resolves_at ? "degraded" : verdict;
 }
 
@@ -74,8 +88,11 @@ export function incidentBadge(incident: Incident): string {
     return "Certificate expires soon";
   }
 
+  const isFleet = ["agent", "region"].includes(incident.subject.kind);
+
   return (
     BADGE_TEXT_BY_SUBJECT_KIND[incident.subject.kind] ??
+    (isFleet ? BADGE_TEXT_BY_FLEET_CAUSE[incident.cause ?? ""] : undefined) ??
     describeWorstRegions(incident.regions) ??
     STATE[incidentState(incident)]
   );

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { showsPasswordFields } from "../auth/permissions";
 import { Refused, api, join, register, signIn } from "../api/client";
 import { useLoad } from "../api/load";
@@ -29,6 +29,9 @@ export function SignInAgain(): JSX.Element {
 }
 
 export const SignIn = (): JSX.Element => <main class="entrance"><Entrance /></main>;
+
+/** Opens in another tab, so that the page behind an expired session keeps what was typed. */
+const ManualLink = (): JSX.Element => <p class="hint">Need help? <a href={href("/manual")} target="_blank" rel="noreferrer">Search the manual</a></p>;
 
 const ProviderButton = ({ methods }: { methods: SignInMethods | undefined }): JSX.Element | null =>
   methods?.provider ? <p><a class="button" href={`${BASE_PATH}/api/v1/auth/oidc/begin`} onClick={rememberPage}>{methods.provider}</a></p> : null;
@@ -64,6 +67,8 @@ function Entrance(): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const [busy, setBusy] = useState(false);
   const [needsCode, setNeedsCode] = useState(false);
+  const codeInput = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => codeInput.current?.focus(), [needsCode]);
   const methods = useLoad("/auth/methods").data;
   const isFirst = methods?.first_user === true;
   const needsSetupCode = methods?.needs_setup_code === true;
@@ -89,7 +94,8 @@ function Entrance(): JSX.Element {
       setupCode.value = "";
     } catch (refused) {
       const found = problemsOf(refused);
-      setProblems(found);
+      // The first request for a code is the next step, not a mistake.
+      setProblems("code" in found && !needsCode ? {} : found);
       if ("code" in found) setNeedsCode(true);
       setBusy(false);
     }
@@ -103,6 +109,7 @@ function Entrance(): JSX.Element {
         <ProviderButton methods={methods} />
         {refusal && <p class="refusal" role="alert">{refusal}</p>}
         <button type="button" class="link" onClick={() => setWantsPassword(true)}>Sign in with a password</button>
+        <ManualLink />
       </div>
     );
   }
@@ -119,8 +126,8 @@ function Entrance(): JSX.Element {
       {isFirst && <OrganisationField problems={problems} />}
       {needsSetupCode && !setupCode.value && <SetupCodeField problems={problems} />}
       {needsCode && (
-        <Field label="2FA code or recovery code" name="code" problems={problems}>
-          <input name="code" autocomplete="one-time-code" autofocus />
+        <Field label="2FA code or recovery code" name="code" problems={problems} hint="Enter the 6-digit code from your authenticator app.">
+          <input ref={codeInput} name="code" autocomplete="one-time-code" />
         </Field>
       )}
       <Rest problems={problems} shown={["email", "password", "organisation", "setup_code", "code"]} />
@@ -134,6 +141,7 @@ function Entrance(): JSX.Element {
       {!isFirst && <Action class="link" act={forgot} disabled={email === ""}>Forgot your password?</Action>}
       <Undo />
       {!isFirst && <p class="hint">To join a team, ask one of its admins for an invitation.</p>}
+      <ManualLink />
     </form>
   );
 }

@@ -88,8 +88,9 @@ function Line({ check, scale, isOpen, toggle }: LineProps): JSX.Element {
   const day = moment(check.started_at, now());
   return (
     <>
-      <tr>
-        <td><button type="button" class="link" aria-expanded={isOpen} onClick={toggle}>{day !== clock(check.started_at) && `${day}, `}<Time at={check.started_at} now={now()} exact /></button></td>
+      {/* The button is for the keyboard. Its click reaches the row. */}
+      <tr class="opens" onClick={toggle}>
+        <td><button type="button" class="link" aria-expanded={isOpen}>{day !== clock(check.started_at) && `${day}, `}<Time at={check.started_at} now={now()} exact /></button></td>
         <td>{check.region}</td>
         <td class="answered"><Glyph state={state} label /> {[check.status, reasonLabel(check.reason)].filter(Boolean).join(", ") || "OK"}</td>
         <td class="wide"><PhaseBar phases={check.phases} scale={scale} /></td>
