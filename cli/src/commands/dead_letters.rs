@@ -1,15 +1,17 @@
 //! The `hyperverge failed-notifications` commands.
 
+use crate::check::exit_code;
 use crate::client::Client;
 use crate::print::{self, display_or_empty, row};
 use crate::resource::{
     Definition, Resource, ResourceArg, StandardVerbs, Verb, find_by_name, run_action,
 };
-use crate::session::client;
+use crate::session::{client, decode_and_warn};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{DeadLetter, ResendRequest, ResendResult};
 use serde_json::{Value, json};
+use std::process::ExitCode;
 
 impl Resource for DeadLetter {
     const PATH: &str = "dead-letters";
@@ -60,26 +62,29 @@ pub(crate) enum DeadLettersCommand {
 }
 
 impl DeadLettersCommand {
-    pub(crate) async fn run(self) -> Result<()> {
+    pub(crate) async fn run(self) -> Result<ExitCode> {
         match self {
-            Self::Standard(verb) => verb.run().await,
-            Self::Resend(selector) => {
-                run_action::<DeadLetter>(&selector, Some("replay"), "resent").await
+            Self::Standard(verb) => verb.run().await?,
+            Self::Resend(ResourceArg { name_or_id }) => {
+                let client = client()?;
+                let path = DeadLetter::resolve_path(&client, &name_or_id).await?;
+                let response = client.post(&format!("{path}/replay"), &json!({})).await?;
+                let DeadLetter { state, last_error, .. } = decode_and_warn(&response)?;
+                let outcome = if last_error.is_some() { "failed" } else { &state };
+                print::line(&format!("{name_or_id}: resent, {outcome}"));
+                return Ok(exit_code(last_error.is_none()));
             }
             Self::ResendAll { channel } => {
                 let body = ResendRequest { channel, from: None, to: None };
-                let result: ResendResult = client()?.post("dead-letters/replay", &body).await?;
-                print::line(&format!("{} resent", result.replayed));
-                for name in result.disabled_channels {
-                    print::line(&format!(
-                        "Skipped the disabled channel {name}. Enable it and try again."
-                    ));
-                }
-                Ok(())
+                let response = client()?.post("dead-letters/replay", &body).await?;
+                let ResendResult { replayed, delivered, failed, .. } = decode_and_warn(&response)?;
+                print::line(&format!("{replayed} resent: {delivered} delivered, {failed} failed"));
+                return Ok(exit_code(failed == 0));
             }
             Self::Discard(selector) => {
-                run_action::<DeadLetter>(&selector, Some("discard"), "discarded").await
+                run_action::<DeadLetter>(&selector, Some("discard"), "discarded").await?;
             }
         }
+        Ok(ExitCode::SUCCESS)
     }
 }

@@ -1,10 +1,10 @@
 //! The `hyperverge report-schedules` commands.
 
+use crate::check::exit_code;
 use crate::commands::flags::{LABEL_SELECTOR, MONITORS, NAME, SOURCE_FILTER, TIME_ZONE};
 use crate::print::{self, row};
-use crate::resource::{
-    Definition, Flag, Resource, ResourceArg, StandardVerbs, Verb, print_rows, run_action,
-};
+use crate::resource::{Definition, Flag, Resource, ResourceArg, StandardVerbs, Verb, print_rows};
+use crate::session::client;
 use crate::syntax::UsageError;
 use crate::teams;
 use crate::times;
@@ -12,6 +12,12 @@ use anyhow::Result;
 use hyperverge_api_types::{ReportMail, ReportSchedule};
 use hyperverge_control_core::calendar::CalendarUnit;
 use serde_json::{Value, json};
+use std::process::ExitCode;
+use std::time::Duration;
+
+const SEND_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Limits how long `send` waits for the first attempt to email each recipient.
+const MAX_SEND_POLLS: usize = 60;
 
 /// Commands for scheduled email reports.
 #[derive(Debug, clap::Subcommand)]
@@ -23,15 +29,29 @@ pub(crate) enum ReportSchedulesCommand {
 }
 
 impl ReportSchedulesCommand {
-    pub(crate) async fn run(self) -> Result<()> {
+    pub(crate) async fn run(self) -> Result<ExitCode> {
         match self {
-            Self::Standard(verb) => verb.run().await,
-            Self::Send(selector) => {
-                let message = "queued. Run `hyperverge report-schedules list` to check delivery.";
-                run_action::<ReportSchedule>(&selector, Some("send"), message).await
-            }
+            Self::Standard(verb) => verb.run().await.map(|()| ExitCode::SUCCESS),
+            Self::Send(selector) => send(&selector.name_or_id).await,
         }
     }
+}
+
+/// Queues the report, and prints the result for each recipient.
+async fn send(name: &str) -> Result<ExitCode> {
+    let client = client()?;
+    let path = ReportSchedule::resolve_path(&client, name).await?;
+    let mut schedule: ReportSchedule = client.post(&format!("{path}/send"), &json!({})).await?;
+    for _ in 0..MAX_SEND_POLLS {
+        if schedule.state.mails.iter().all(|mail| mail.sent_at.is_some() || mail.failure.is_some())
+        {
+            break;
+        }
+        tokio::time::sleep(SEND_POLL_INTERVAL).await;
+        schedule = client.get(&path).await?;
+    }
+    ReportSchedule::print_list(std::slice::from_mut(&mut schedule));
+    Ok(exit_code(schedule.state.mails.iter().all(|mail| mail.failure.is_none())))
 }
 
 const FLAGS: &[Flag] = &[

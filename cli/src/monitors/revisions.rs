@@ -9,7 +9,7 @@ use crate::resource::{confirm_bulk, describe_replacement, mark_removed, validate
 use crate::session::{Output, client, decode_and_warn, not_found};
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_api_types::MonitorRevision;
-use hyperverge_control_core::secrets::{MARKER, MUST_BE_REENTERED};
+use hyperverge_control_core::secrets::MUST_BE_REENTERED;
 use hyperverge_protocol::problem::FieldProblem;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -43,7 +43,7 @@ fn print_table(page: &Page<MonitorRevision>) {
 
 fn revision_row(item: &MonitorRevision) -> Vec<String> {
     let describe = |(field, values): (&String, &Value)| match field.as_str() {
-        "secrets" => "secrets updated".to_owned(),
+        _ if field == "secrets" || field.starts_with("secret.") => format!("{field} updated"),
         _ => format!("{field} {} -> {}", format_value(&values[0]), format_value(&values[1])),
     };
     let changes = match item.revision {
@@ -119,7 +119,7 @@ pub(super) async fn revert(options: RevertOptions) -> Result<()> {
         let result = client.put(&format!("monitors/{}", monitor.id), request).await;
         let response = result.inspect_err(|error| {
             if matches!(error, ClientError::Problem { errors, .. } if errors.iter().any(needs_secret)) {
-                print::stderr_line("Old secrets aren't stored. Enter one with --set FIELD=-.");
+                print::stderr_line("To enter a secret, add --set FIELD=-.");
             }
             let progress = format!("{done} of {}", count_of(reverts.len(), "monitor"));
             print::stderr_line(&format!("Could not revert {}; reverted {progress}.", monitor.name));
@@ -148,12 +148,6 @@ struct Plan {
     spec: Value,
 }
 
-/// Returns a monitor's target without its query.
-fn url_path(spec: &Value) -> &str {
-    let target = spec["target"].as_str().unwrap_or_default();
-    target.split_once('?').map_or(target, |(path, _)| path)
-}
-
 /// Prints a preview of a revert, and returns its plan.
 async fn plan(client: &Client, monitor: &Selected, wanted: Option<i64>) -> Result<Option<Plan>> {
     let Selected { id, name } = monitor;
@@ -178,39 +172,12 @@ async fn plan(client: &Client, monitor: &Selected, wanted: Option<i64>) -> Resul
             Some(position.ok_or_else(|| not_found(&detail))?)
         }
     };
-    let later_count = position.unwrap_or(revisions.len()).saturating_sub(1);
-    let replaces_secret =
-        |item: &Value| !item["actor"].is_null() && !item["changes"]["secrets"].is_null();
-    ensure!(
-        wanted.is_some() || !revisions[..later_count].iter().any(replaces_secret),
-        "the latest edit of {name} only replaced a secret, such as a key in its URL, whose old value isn't stored. Enter it \
-         with `hyperverge monitors edit`, or choose an earlier revision with --to"
-    );
     let Some(position) = position else { return Ok(None) };
 
     let target = &revisions[position];
-    ensure!(
-        target["spec"] != current["spec"],
-        "{name} already has the settings of that revision, apart from any secrets, whose old values aren't stored"
-    );
-
-    let has_new_secrets =
-        revisions[..position].iter().any(|item| !item["changes"]["secrets"].is_null());
-    // The current URL's hidden part, which may be an ID, would be spliced into a different path.
-    let old_path = url_path(&target["spec"]);
-    ensure!(
-        !has_new_secrets || !old_path.contains(MARKER) || old_path == url_path(&current["spec"]),
-        "the earlier URL of {name}, {}, has a hidden part whose old value isn't stored. Enter the URL \
-         with `hyperverge monitors edit {name} --url URL`",
-        format_value(&target["spec"]["target"])
-    );
+    ensure!(target["spec"] != current["spec"], "{name} already has the settings of that revision");
 
     print::line(&describe_replacement(name, &current["spec"], &target["spec"]));
-    if has_new_secrets {
-        print::stderr_line(&format!(
-            "Warning: {name} keeps its current secrets, because their old values aren't stored."
-        ));
-    }
     if let Some(source) = stored["source"].as_str() {
         print::stderr_line(&format!(
             "Warning: {name} is managed as code ({source}). Revert its file too, or the next apply \

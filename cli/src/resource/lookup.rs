@@ -2,7 +2,7 @@
 
 use super::Resource;
 use crate::client::{Client, Paginator};
-use crate::session::{client, not_found};
+use crate::session::{client, decode_and_warn, not_found};
 use crate::{print, teams};
 use anyhow::{Result, bail};
 use hyperverge_protocol::names::to_slug;
@@ -81,7 +81,8 @@ pub(crate) async fn run_action<R: Resource>(
     let path = R::resolve_path(&client, &selector.name_or_id).await?;
     match verb {
         Some(verb) => {
-            client.post::<IgnoredAny>(&format!("{path}/{verb}"), &json!({})).await?;
+            let response = client.post(&format!("{path}/{verb}"), &json!({})).await?;
+            decode_and_warn::<IgnoredAny>(&response)?;
         }
         None => client.delete(&path).await?,
     }

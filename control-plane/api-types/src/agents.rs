@@ -58,6 +58,9 @@ pub struct Agent {
     /// Whether the agent needs an upgrade, because it is older than the control plane. Always false
     /// for quarantined and revoked agents, and for ephemeral agents that are offline.
     pub outdated: bool,
+    /// Set if draining or revoking the agent has left its region without an available agent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The agents to drain or resume.
@@ -74,6 +77,9 @@ pub struct AgentSelection {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct UpdatedAgents {
     pub agents: Vec<Agent>,
+    /// Lists the regions that are left without an available agent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// A summary of the agent versions in use.

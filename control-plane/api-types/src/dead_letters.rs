@@ -21,8 +21,7 @@ pub struct DeadLetter {
     pub channel: String,
     /// The address of the recipient. Empty for channels with a single recipient.
     pub recipient: String,
-    /// The delivery state: `dead` (undeliverable), or `pending` after the notification has been
-    /// resent.
+    /// The delivery state: `dead` (undeliverable), or after a resend, `delivered` or `pending`.
     pub state: String,
     /// The number of delivery attempts since the notification was created or resent.
     pub attempts: u32,
@@ -34,6 +33,9 @@ pub struct DeadLetter {
     pub dead_at: Option<Timestamp>,
     /// When the notification was last resent.
     pub replayed_at: Option<Timestamp>,
+    /// Why a notification that was just resent hasn't been delivered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// Filters that select the failed notifications to resend. An empty object selects all of them.
@@ -56,7 +58,17 @@ pub struct ResendRequest {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Replayed))]
 pub struct ResendResult {
+    /// The number of notifications that were queued again.
     pub replayed: u64,
+    /// How many of them are known to have been delivered by the time of the response.
+    #[serde(default)]
+    pub delivered: u64,
+    /// How many of them are known to have failed again.
+    #[serde(default)]
+    pub failed: u64,
     /// Channels whose failed notifications were skipped because the channel is disabled.
     pub disabled_channels: Vec<String>,
+    /// Why notifications were skipped or haven't been delivered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }

@@ -16,7 +16,7 @@ pub struct Readiness {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReadinessItem {
     /// `https`, `backup`, `backup_passphrase`, `backup_copy`, `channel`, `fallback`, `regions`,
-    /// `agent_versions` or `enrollment_tokens`. More items may be added.
+    /// `email`, `agent_versions` or `enrollment_tokens`. More items may be added.
     pub id: String,
     pub title: String,
     pub ready: bool,

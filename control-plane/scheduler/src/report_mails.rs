@@ -100,6 +100,18 @@ async fn send_report(
     let report = match cache.take().filter(|(cached_key, _)| *cached_key == key) {
         Some((_, report)) => report,
         None => {
+            let mut tx = shared.store.read().await?;
+            if let Some(reason) = reports::describe_empty_selection(
+                &mut tx,
+                organisation,
+                &schedule.spec,
+                &email.period,
+            )
+            .await?
+            {
+                return Ok(AttemptResult::Rejected { error: reason.to_owned() });
+            }
+            drop(tx);
             let request = ReportRequest::from_schedule(schedule.spec, email.period.clone());
             ReportEmail::new(&reports::build(&shared.store, organisation, &request).await?)
         }

@@ -41,7 +41,7 @@ impl Worker for SecretRefresher {
 /// requests and isn't needed for correctness.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
-    let mut tx = shared.store.begin().await?;
+    let mut tx = shared.store.begin_unsynced().await?;
     let lease_duration = settings.secrets.refresh_interval() / 2;
     if leases::acquire(
         &mut tx,
@@ -121,12 +121,7 @@ async fn store_refresh_result(
     SECRETS.update(&mut tx, organisation, &row).await?;
 
     if has_changed {
-        match propagate_to_owners(&mut tx, &shared.keys, organisation, row.id, true).await {
-            Err(PropagateError::Store(error)) => return Err(error),
-            Err(error) => return Ok(Some(format!("the new value {error}"))),
-            Ok(()) => {}
-        }
-
+        // This entry must precede the revisions that it causes, which show its author.
         let mut changes = Diff::default();
         changes.add_secret_change("value");
         let entry = AuditEvent {
@@ -137,6 +132,12 @@ async fn store_refresh_result(
             changes,
         };
         audit::record_as(&mut tx, &Author::secret_manager(organisation), entry).await?;
+
+        match propagate_to_owners(&mut tx, &shared.keys, organisation, row.id, true).await {
+            Err(PropagateError::Store(error)) => return Err(error),
+            Err(error) => return Ok(Some(format!("the new value {error}"))),
+            Ok(()) => {}
+        }
     }
     tx.commit().await?;
 
@@ -151,6 +152,7 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
     let mut tx = shared.store.begin().await?;
     let secrets = named_secrets::list_managed(&mut tx, organisation).await?;
     let now = tx.now().await?;
+    let mut has_changed = false;
     for &manager in SecretManagerKind::VARIANTS {
         let manager_secrets = secrets
             .iter()
@@ -178,11 +180,15 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
                 now,
             )
         };
-        incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
-            .await?;
+        let (change, _) =
+            incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now)
+                .await?;
+        has_changed |= change.is_some();
     }
 
     tx.commit().await?;
-    shared.wake_signals.correlator.notify_one();
+    if has_changed {
+        shared.wake_signals.correlator.notify_one();
+    }
     Ok(())
 }

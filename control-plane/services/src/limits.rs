@@ -79,6 +79,8 @@ pub const ACTION_LINK_LIFETIME: Duration = Duration::from_secs(3 * 86_400);
 pub const MAX_DELIVERY_ERROR_CHARS: usize = 200;
 /// Timeout for sending a test notification. This is shorter than the API request timeout.
 pub const CHANNEL_TEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout for each connection that the readiness checklist tests.
+pub const READINESS_PROBE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Maximum number of concurrent channel tests per process.
 pub const MAX_CONCURRENT_CHANNEL_TESTS: usize = 8;
 /// How often the outbox size metrics are refreshed.
@@ -121,3 +123,13 @@ pub const MAX_SECRET_FILE_BYTES: u64 = 1024 * 1024;
 /// How long an agent has to complete a traceroute once the request is signed, which is also how
 /// long a user waits for the result.
 pub const TRACE_REQUEST_TIMEOUT: TimeDelta = TimeDelta::from_secs(8);
+
+/// How often a failure that persists is logged again, with its count.
+pub const FAULT_REMINDER_INTERVAL: Duration = Duration::from_mins(10);
+/// How long after the last event a process may become idle.
+pub const IDLE_AFTER: Duration = Duration::from_secs(5);
+/// How often an idle process runs the loops that show that it is alive. Must be well below
+/// `GATEWAY_TIMEOUT`.
+pub const IDLE_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
+/// How often an idle process runs its other loops.
+pub const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(30);

@@ -3,11 +3,11 @@
 use super::{StoreError, Tx, agents, leases, samples, states};
 use crate::channels::MANUALLY_DISABLED_REASON;
 use crate::limits::READINESS_BATCH_SIZE;
-use crate::params;
+use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_control_core::readiness::{ChannelState, ChannelStatus, RegionCoverage};
+use hyperverge_control_core::readiness::{ChannelState, ChannelStatus, EmailUses, RegionCoverage};
 use hyperverge_control_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -36,6 +36,26 @@ pub async fn load_channels(
         channels.insert(row.get("name")?, state);
     }
     Ok(channels)
+}
+
+/// Finds out what the organisation sends email for.
+pub async fn load_email_uses(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+) -> Result<EmailUses, StoreError> {
+    const SQL: &str = "WITH used AS (SELECT is_verified FROM channels
+            WHERE organisation_id = $1 AND kind = 'email' AND state = 'active')
+        SELECT EXISTS (SELECT 1 FROM used) AS has_channels,
+            EXISTS (SELECT 1 FROM used WHERE is_verified) AS has_verified_channel,
+            EXISTS (SELECT 1 FROM report_schedules WHERE organisation_id = $1) AS has_report_schedules,
+            EXISTS (SELECT 1 FROM status_subscribers WHERE organisation_id = $1 AND kind = 'email')
+                AS has_subscribers";
+    let Some(row) = tx.fetch_optional(SQL, params![organisation]).await? else {
+        return Ok(EmailUses::default());
+    };
+    Ok(from_row!(row => EmailUses {
+        get: has_channels, has_verified_channel, has_report_schedules, has_subscribers;
+    }))
 }
 
 /// Loads the regions that have an agent online, and the regions that check each monitor.

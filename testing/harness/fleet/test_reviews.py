@@ -155,15 +155,15 @@ class Reviews(ShellCase):
         self.assertIn("hyperverge import kuma.json", apply.stderr)
         self.assertIn("name its format", self.shell("hyperverge import -", 2).stderr)
 
-    def test_revert_keeps_the_current_secret_and_never_shows_one(self):
+    def test_revert_asks_for_a_replaced_secret_and_never_shows_one(self):
         self.start_with_cli()
         self.create_monitor("shop", http={"headers": {"Authorization": "Bearer first-secret"}})
         change = {"interval": "5m", "http": {"headers": {"Authorization": "Bearer second-secret"}}}
         self.api.call("PATCH", "monitors/shop", change)
 
-        self.assertIn(
-            "keeps its current secrets", self.shell("hyperverge monitors revert shop").stderr
-        )
+        revert = "hyperverge monitors revert shop"
+        self.assertIn("must be re-entered", self.shell(revert, 5).stderr)
+        self.shell(f"{revert} --set http.headers.Authorization=__redacted__")
         revisions = self.api.items("monitors/shop/revisions")
         self.assertNotIn("-secret", json.dumps(revisions))
         self.assertEqual(
@@ -172,16 +172,14 @@ class Reviews(ShellCase):
         )
 
         self.api.call("PATCH", "monitors/shop", {"http": {"headers": {"Authorization": "third"}}})
-        self.assertIn(
-            "only replaced a secret", self.shell("hyperverge monitors revert shop", 1).stderr
-        )
+        self.assertIn("must be re-entered", self.shell(revert, 5).stderr)
 
     def test_revert_does_not_mix_two_urls(self) -> None:
         self.start_with_cli()
         url = f"http://{self.target}/v1"
         self.create_monitor("shop", target=f"{url}/k4Jq81LmZx7Pw2Rt9Vy5/cards")
         self.api.call("PATCH", "monitors/shop", {"target": f"{url}/Qz8rTe4fLV9Kxa7Nw3Hb/invoices"})
-        self.assertIn("has a hidden part", self.shell("hyperverge monitors revert shop", 1).stderr)
+        self.assertIn("must be re-entered", self.shell("hyperverge monitors revert shop", 5).stderr)
 
     def test_console(self):
         self.start_installation()

@@ -32,7 +32,7 @@ await clickButton(ownerPage, "Save");
 await ownerPage.getByRole("button", { name: "Remove" }).waitFor(WAIT_OPTIONS);
 
 await clickButton(ownerPage, "Readiness");
-await ownerPage.getByText("1 of 8 ready").waitFor(WAIT_OPTIONS);
+await ownerPage.getByText("2 of 9 ready").waitFor(WAIT_OPTIONS);
 await auditBothViewports(ownerPage, "readiness");
 for (const [item, heading] of [
   ["HTTPS", /HTTPS/],
@@ -49,7 +49,7 @@ for (const [item, heading] of [
 await clickButton(ownerPage, "Show backup passphrase");
 await clickButton(ownerPage, "I have stored it outside this host");
 await clickButton(ownerPage, "I copy the backups to another host");
-await ownerPage.getByText("3 of 8 ready").waitFor(WAIT_OPTIONS);
+await ownerPage.getByText("4 of 9 ready").waitFor(WAIT_OPTIONS);
 
 async function setUpTwoFactor(page) {
   await page.getByLabel("Your password").fill(PASSWORD);

@@ -1,5 +1,7 @@
 //! Limits for SLOs, reports and corrections.
 
+use hyperverge_control_core::time::TimeDelta;
+
 /// Maximum number of SLOs per organisation.
 pub const MAX_OBJECTIVES: i64 = 2_000;
 /// Maximum number of corrections per organisation.
@@ -18,3 +20,5 @@ pub const MAX_MONITORS_PER_EXPIRATION: usize = 20;
 pub const MAX_REVISION_AUDIT_ENTRIES: i64 = 1_000;
 /// Number of renames read at a time to update the references in old revisions.
 pub const RENAME_BATCH_SIZE: i64 = 1_000;
+/// Maximum time between a named secret's audit log entry and the monitor revisions that it causes.
+pub const MAX_ROTATION_DELAY: TimeDelta = TimeDelta::from_mins(15);

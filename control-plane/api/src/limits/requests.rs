@@ -70,3 +70,11 @@ pub const MAX_IMPORT_RESULT_BYTES: u64 = 64 * 1024 * 1024;
 pub const MAX_IMPORT_FILES: usize = 200;
 /// Maximum length of an imported file's name.
 pub const MAX_IMPORT_FILE_NAME_BYTES: usize = 255;
+/// How long a request to resend notifications waits for their first delivery attempts.
+pub const RESEND_WAIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often that request checks the notifications.
+pub const RESEND_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Maximum number of resent notifications that a request waits for.
+pub const MAX_AWAITED_RESENDS: usize = 200;
+/// Maximum number of delivery problems in the response to that request.
+pub const MAX_RESEND_WARNINGS: usize = 10;

@@ -10,14 +10,17 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::readiness::{
     AlertRouting, Assessment, BackupState, EphemeralToken, FallbackState, TokenCapacity,
     assess_agent_versions, assess_backup, assess_backup_copy, assess_backup_passphrase,
-    assess_ephemeral_tokens, assess_fallback, assess_https, assess_muted_monitors,
-    assess_self_signed, muted_monitors_range,
+    assess_ephemeral_tokens, assess_fallback, assess_https, assess_missing_smtp_server,
+    assess_muted_monitors, assess_self_signed, assess_smtp_server, assess_unreachable_url,
+    muted_monitors_range,
 };
+use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_services::notify;
 use hyperverge_control_store::agents::{self, Agent};
 use hyperverge_control_store::objectives::StoredObjective;
 use hyperverge_control_store::{
     Dialect, Tx, backups, definitions, fallback, key_fingerprints, leases, monitors, organisations,
-    readiness, samples, suppressions, tokens,
+    readiness, samples, smtp_settings, suppressions, tokens,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
@@ -29,7 +32,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 /// Checks whether the installation is ready for production. HTTPS, backups and the watchdog are only
-/// checked for the first organisation, which administers the installation.
+/// checked for the first organisation, which administers the installation. Each request connects to
+/// the public URL, if that uses HTTPS, and to the SMTP server.
 #[utoipa::path(get, path = "/readiness", tag = "people", operation_id = "get_readiness",
     responses((status = 200, body = Readiness)))]
 async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readiness>, Problem> {
@@ -39,6 +43,7 @@ async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readin
     let is_primary =
         organisations::primary_id(&mut store.read().await?).await? == Some(organisation);
     let mut items = if is_primary { host_items(&api).await? } else { Vec::new() };
+    let email = check_email(&api, organisation).await?;
 
     let mut tx = store.read().await?;
     let monitors = monitors::load_all_enabled(&mut tx, organisation).await?;
@@ -52,11 +57,49 @@ async fn get(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<Readin
         item("regions", "Regions", "/ui/regions?view=agents", regions),
     ]);
 
+    items.extend(email.map(|email| item("email", "Email", "/ui/settings?part=email", email)));
+
     let agents = agents::list_enrolled(&mut tx, organisation).await?;
     items.extend(versions_item(&agents, upgrade_command.as_deref()));
     items.extend(tokens_item(&mut tx, organisation, &agents).await?);
     items.extend(muted_item(&mut tx, organisation, &enabled).await?);
     Ok(Json(Readiness { ready: items.iter().all(|item| item.ready), items }))
+}
+
+async fn check_https(api: &Api, now: Timestamp) -> Assessment {
+    let settings = api.shared.settings();
+    if settings.server.plain_url.is_some() && !settings.has_real_certificate() {
+        return assess_self_signed();
+    }
+    let url = &settings.server.public_url;
+    let assessment = assess_https(url, api.shared.certificates.borrow().first(), now);
+    if assessment.fix.is_none()
+        && let Err(error) = notify::probe_public_url(&api.shared, url).await
+    {
+        return assess_unreachable_url(url, &error.to_string());
+    }
+    assessment
+}
+
+async fn check_email(
+    api: &Api,
+    organisation: OrganisationId,
+) -> Result<Option<Assessment>, Problem> {
+    let settings = api.shared.settings();
+    if settings.is_drill {
+        return Ok(None);
+    }
+    let mut tx = api.shared.store.read().await?;
+    let smtp =
+        smtp_settings::get_active(&mut tx, &api.shared.keys, &settings.mail, organisation).await?;
+    if smtp.is_none() && !settings.mail.has_server() {
+        let uses = readiness::load_email_uses(&mut tx, organisation).await?;
+        return Ok(assess_missing_smtp_server(uses));
+    }
+    drop(tx);
+
+    let result = notify::probe_smtp_server(&api.shared, organisation).await;
+    Ok(Some(assess_smtp_server(result.err().map(|error| error.to_string()))))
 }
 
 async fn check_channels(
@@ -142,14 +185,9 @@ async fn host_items(api: &Api) -> Result<Vec<ReadinessItem>, Problem> {
         is_outdated: status.key_rotated_at > backed_up_at,
         is_keys_only: api.shared.store.dialect() == Dialect::Postgres,
     });
-    let https = if settings.server.plain_url.is_some() && !settings.has_real_certificate() {
-        assess_self_signed()
-    } else {
-        assess_https(&settings.server.public_url, api.shared.certificates.borrow().first(), now)
-    };
     let manual = |section| format!("/ui/manual/operations/backup#{section}");
     let mut items = vec![
-        item("https", "HTTPS", "/ui/manual/operations/https", https),
+        item("https", "HTTPS", "/ui/manual/operations/https", check_https(api, now).await),
         item("backup", "Recent backup", &manual("schedule-backups"), backup),
     ];
     if settings.has_scheduled_backups() && settings.backup.passphrase.is_empty() {

@@ -67,7 +67,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 
 /// Queues the previous period's report for all recipients. Use `state.mails` to track delivery.
 #[utoipa::path(post, path = "/report-schedules/{id}/send", tag = "reports", operation_id = "send_report",
-    params(("id" = Uuid, Path, description = "The report schedule ID")), responses((status = 200, body = ReportSchedule)))]
+    params(("id" = Uuid, Path, description = "The report schedule ID")),
+    responses((status = 200, body = ReportSchedule), (status = 409, description = "The report would contain no monitors")))]
 async fn send(
     State(api): State<Api>,
     TeamEditor(caller): TeamEditor,
@@ -79,6 +80,11 @@ async fn send(
     let schedule =
         resource::require::<ReportSchedule>(&mut ctx, id.as_uuid(), Access::LOCK).await?.row;
     let period = schedule.spec.calendar().previous_period(schedule.spec.every, ctx.now);
+    if let Some(reason) =
+        reports::describe_empty_selection(ctx.tx, ctx.organisation, &schedule.spec, &period).await?
+    {
+        return Err(Problem::conflict(reason));
+    }
     report_mails::enqueue(ctx.tx, ctx.organisation, &schedule, &period, ctx.now).await?;
 
     let view = Loaded::<ReportSchedule>::new(&mut ctx, schedule).await?.view;

@@ -309,7 +309,11 @@ async fn bulk_dead_letter_replay_skips_disabled_channels() {
         .await
         .assert_status(200);
     let result = replay(json!({})).await.assert_status(200).json();
-    assert_eq!(result, json!({ "replayed": 0, "disabled_channels": ["two"] }));
+    assert_eq!(
+        result,
+        json!({ "replayed": 0, "delivered": 0, "failed": 0, "disabled_channels": ["two"],
+        "warnings": ["Skipped the disabled channel two. Enable it and try again."] })
+    );
 }
 
 #[tokio::test]

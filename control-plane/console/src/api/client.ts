@@ -58,7 +58,7 @@ async function refused(response: Response): Promise<Refused> {
 async function exchange(request: Request): Promise<Response> {
   const body = (await request.text()) || undefined;
   let response = await send(request, body);
-  const needsSession = !new URL(request.url).pathname.startsWith(`${BASE}/auth/`);
+  const needsSession = request.url.endsWith("/auth/logout") || !new URL(request.url).pathname.startsWith(`${BASE}/auth/`);
   if (response.status === 401 && needsSession) {
     if (!(await resume())) throw new Refused(401, "your session has expired", []);
     response = await send(request, body);
@@ -136,7 +136,12 @@ export async function join(token: string, password: string): Promise<void> {
 }
 
 export async function signOut(): Promise<void> {
-  await api.POST("/auth/logout").catch(() => undefined);
+  try {
+    await api.POST("/auth/logout");
+  } catch (error) {
+    // After any other failure the cookie is still valid, so the next page load would sign in again.
+    if (!(error instanceof Refused) || error.status !== 401) throw error;
+  }
   warnings.value = [];
   access = null;
   expired.value = false;

@@ -15,6 +15,8 @@ interface WarningBody {
   warnings?: unknown[];
   state?: { warning?: string | null };
   items?: WarningBody[];
+  /** A list after draining, but a count or absent in other responses. */
+  agents?: unknown;
 }
 
 /** The warnings that the user hasn't dismissed yet, most recent first. */
@@ -28,7 +30,7 @@ function findWarnings(body: WarningBody): Warning[] {
     ...texts
       .filter((text) => typeof text === "string")
       .map((text) => ({ subject: body.name, text })),
-    ...(body.items ?? []).flatMap(findWarnings),
+    ...[body.items, body.agents].filter(Array.isArray).flat().flatMap(findWarnings),
   ];
 }
 
@@ -38,8 +40,11 @@ export async function collectWarnings(response: Response): Promise<void> {
   const found = isJson ? findWarnings(await response.clone().json()) : [];
   const header = response.headers.get("HyperVerge-Warning");
   if (header) found.push({ text: header });
-  if (found.length === 0) return;
+  if (found.length > 0) warn(...found);
+}
 
-  const all = [...found, ...warnings.value];
+/** Adds warnings. Call it directly for a failure that has no form or button to show it. */
+export function warn(...added: Warning[]): void {
+  const all = [...added, ...warnings.value];
   warnings.value = [...new Map(all.map((warning) => [warningKey(warning), warning])).values()];
 }

@@ -4,20 +4,26 @@ import { useRef, useState } from "preact/hooks";
 import { Field } from "../parts/form";
 import { lazy } from "../parts/lazy";
 import { SecretInput } from "../secrets/secret-input";
-import { type ControlProps, ControlGroup } from "./control";
+import { ControlGroup, type ControlProps } from "./control";
 import { isJsonEqual } from "./field";
-import { formatExample, parseInput, formatInput } from "./text";
+import { formatExample, formatInput, parseInput } from "./text";
 
 export const CodeEditor = lazy(async () => (await import("./code-editor")).CodeEditor);
 
 /** The placeholder that the API returns instead of a stored secret. */
 const REDACTED = "__redacted__";
+/** Its replacement in an old revision, if the monitor's secrets have changed since. */
+const OUTDATED = "__redacted__outdated__";
+const SECRET_HINTS = new Map([
+  [REDACTED, "A value is saved. Enter a new value to replace it."],
+  [OUTDATED, "This revision's value isn't stored. Enter it again."],
+]);
 
 /** If the input contains `__redacted__`, selects that text so that typing replaces it. */
 export function selectIfRedacted({ target }: Event): void {
   if (
     (target instanceof HTMLInputElement || target instanceof HTMLTextAreaElement) &&
-    target.value === REDACTED
+    SECRET_HINTS.has(target.value)
   ) {
     target.select();
   }
@@ -49,8 +55,7 @@ export function TextControl({ field, values, value, problems, change }: ControlP
   const placeholder =
     field.suggest?.(values) || formatInput(field.defaultValue, control) || field.placeholder;
   const example = field.defaultValue === undefined ? formatExample(field) : undefined;
-  const hint =
-    text === REDACTED ? "A value is saved. Enter a new value to replace it." : field.hint;
+  const hint = SECRET_HINTS.get(text) ?? field.hint;
   if (control === "code" || control === "json") {
     return (
       <ControlGroup label={label} error={Object.values(problems)[0]} hint={hint} example={example}>

@@ -21,13 +21,21 @@ export function DeadLetters(): JSX.Element | null {
   const channels = useAll("/channels").data;
   const teamOf = (letter: DeadLetter): Team => channelTeam(channels?.find(({ id }) => id === letter.channel_id));
   if (!data || (data.items.length === 0 && !said && !cursor)) return null;
-  const act = (letter: DeadLetter, what: "replay" | "discard") => async (): Promise<void> => {
-    await (what === "replay" ? api.POST("/dead-letters/{id}/replay", byId(letter.id)) : api.POST("/dead-letters/{id}/discard", byId(letter.id)));
+  // The API's warnings explain any notification that wasn't delivered.
+  const resend = (letter: DeadLetter) => async (): Promise<void> => {
+    const { state } = await answer(api.POST("/dead-letters/{id}/replay", byId(letter.id)));
+    setSaid(state === "delivered" ? `Notification delivered to ${letter.channel}.` : `The notification has not been delivered to ${letter.channel}.`);
+    reload();
+  };
+  const discard = (letter: DeadLetter) => async (): Promise<void> => {
+    await api.POST("/dead-letters/{id}/discard", byId(letter.id));
+    setSaid("");
     reload();
   };
   const all = async (): Promise<void> => {
-    const body = await answer(api.POST("/dead-letters/replay", { body: {} }));
-    setSaid(`${plural(body.replayed, "notification")} resent.${body.disabled_channels.length > 0 ? ` Skipped disabled channels: ${body.disabled_channels.join(", ")}.` : ""}`);
+    const { replayed, delivered = 0, failed = 0 } = await answer(api.POST("/dead-letters/replay", { body: {} }));
+    const queued = replayed - delivered - failed;
+    setSaid(`${delivered} of ${plural(replayed, "notification")} delivered${failed > 0 ? `, ${failed} failed again` : ""}${queued > 0 ? `, ${queued} queued` : ""}.`);
     reload();
   };
   return (
@@ -41,8 +49,8 @@ export function DeadLetters(): JSX.Element | null {
               <a href={href(`/incidents/${letter.incident_id}`)}>{letter.summary}</a> <small>to {letter.channel} {letter.recipient}</small>
               <span class="rule">{formatError(letter.last_error)}</span>
             </span>
-            <Action needs="editor" team={teamOf(letter)} class="button small" act={act(letter, "replay")}>Resend</Action>
-            <Action needs="editor" team={teamOf(letter)} class="button small" act={act(letter, "discard")}>Discard</Action>
+            <Action needs="editor" team={teamOf(letter)} class="button small" act={resend(letter)}>Resend</Action>
+            <Action needs="editor" team={teamOf(letter)} class="button small" act={discard(letter)}>Discard</Action>
           </li>
         ))}
       </ul>

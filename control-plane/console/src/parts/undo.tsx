@@ -1,6 +1,8 @@
 // What was done just now, and the way back.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
+import { warn } from "../api/warnings";
+import { formatError } from "../errors";
 import { Action } from "./form";
 
 /** How long "Undo" is offered. */
@@ -25,7 +27,8 @@ export function did(text: string, undo?: () => Promise<unknown>): void {
 export function Undo(): JSX.Element {
   const { text, undo } = done.value ?? { text: "" };
   const back = async (): Promise<void> => {
-    await undo?.();
+    // This message disappears, so an error beside the button could go unseen.
+    await undo?.().catch((error) => warn({ subject: "Undo failed", text: formatError(error) }));
     done.value = null;
   };
   return (

@@ -1,6 +1,8 @@
 // The production readiness checklist.
 import type { JSX } from "preact";
-import { useLoad } from "../api/load";
+import { useState } from "preact/hooks";
+import { answer, api } from "../api/client";
+import { useRead } from "../api/load";
 import type { ReadinessItem } from "../api/types";
 import { BASE_PATH } from "../base";
 import { Action } from "../parts/form";
@@ -9,10 +11,13 @@ import { Card, Nothing } from "../parts/page";
 import { BackupPassphrase, confirmPrecaution } from "./backup-passphrase";
 import "./readiness.css";
 
-const REFRESH_SECONDS = 10;
-
 export function ReadinessChecklist(): JSX.Element {
-  const { data, error, reload } = useLoad("/readiness", {}, REFRESH_SECONDS);
+  // Don't poll: each request signs in to the SMTP server, and repeated failures can lock an account.
+  const [isChecking, setChecking] = useState(false);
+  const { data, error, reload } = useRead("readiness", () => {
+    setChecking(true);
+    return answer(api.GET("/readiness")).finally(() => setChecking(false));
+  });
   if (!data || error) {
     return (
       <Nothing error={error} loaded={false}>
@@ -27,9 +32,20 @@ export function ReadinessChecklist(): JSX.Element {
     <Card
       title="Production readiness"
       aside={
-        <small>
-          {readyCount} of {data.items.length} ready
-        </small>
+        <span class="inline">
+          <small role="status">
+            {readyCount} of {data.items.length} ready
+          </small>
+          <button
+            type="button"
+            class="button small"
+            disabled={isChecking}
+            aria-busy={isChecking}
+            onClick={reload}
+          >
+            Check again
+          </button>
+        </span>
       }
     >
       <ul class="lines readiness">

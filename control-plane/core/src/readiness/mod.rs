@@ -2,6 +2,7 @@
 
 mod agents;
 mod channels;
+mod email;
 mod muted;
 mod regions;
 
@@ -11,6 +12,7 @@ use crate::time_text::{format_elapsed, format_utc};
 
 pub use agents::{EphemeralToken, TokenCapacity, assess_agent_versions, assess_ephemeral_tokens};
 pub use channels::{AlertRouting, ChannelState, ChannelStatus};
+pub use email::{EmailUses, assess_missing_smtp_server, assess_smtp_server};
 pub use muted::{assess_muted_monitors, muted_monitors_range};
 pub use regions::RegionCoverage;
 
@@ -58,7 +60,17 @@ pub fn assess_self_signed() -> Assessment {
     )
 }
 
-/// Assesses HTTPS. `certificate` is `None` if the control plane doesn't terminate TLS itself.
+/// Assesses HTTPS after a request to the public URL has failed.
+pub fn assess_unreachable_url(public_url: &str, error: &str) -> Assessment {
+    Assessment::not_ready(
+        format!("A request to {public_url} failed: {error}"),
+        "Check `[server] public_url`, the certificate and any proxy. The URL must also work from the \
+         control plane's host. For a private certificate authority, set `[tls] ca_file`.",
+    )
+}
+
+/// Assesses the HTTPS settings. If they are ready, the caller must still test the public URL.
+/// `certificate` is `None` if the control plane doesn't terminate TLS itself.
 pub fn assess_https(
     public_url: &str,
     certificate: Option<&CertificateStatus>,
@@ -68,9 +80,7 @@ pub fn assess_https(
     let is_https = public_url.starts_with("https://");
     let Some(certificate) = certificate else {
         return if is_https {
-            Assessment::ready(format!(
-                "The public URL is {public_url}. Your proxy's certificate is not checked."
-            ))
+            Assessment::ready(format!("{public_url} responds, with a valid certificate."))
         } else {
             Assessment::not_ready(
                 format!("{public_url} is not encrypted."),

@@ -37,6 +37,10 @@ use std::ops::Range;
 /// The start of each error about a secret that an edit can't keep, by which callers add their own advice.
 pub const MUST_BE_REENTERED: &str = "must be re-entered";
 
+/// Replaces [`MARKER`] in an old revision whose secrets may differ from the current secrets. An edit
+/// that contains it is rejected, so that restoring the revision can't keep the wrong secret.
+pub const OUTDATED_MARKER: &str = "__redacted__outdated__";
+
 /// Returns a copy of `spec` with each secret replaced by the redaction marker.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
     let placeholders = KnownPlaceholders::new(&spec.flow.steps);
@@ -109,6 +113,14 @@ pub fn restore(
     let reject = |fields: Vec<String>, message: &str| {
         Err(fields.into_iter().map(|field| FieldProblem::new(field, message)).collect())
     };
+    let outdated_fields = fields_containing(&new_spec, OUTDATED_MARKER);
+    if !outdated_fields.is_empty() {
+        let message = format!(
+            "{MUST_BE_REENTERED}, because the monitor's secrets have changed since that revision, \
+             and old values aren't stored. To keep the current value instead, use `{MARKER}`"
+        );
+        return reject(outdated_fields, &message);
+    }
     let Some(stored_spec) = stored_spec else {
         return reject(
             marker_fields,
@@ -226,8 +238,12 @@ fn ranges_by_location(spans: &[Span]) -> BTreeMap<PathHash, Option<Range<usize>>
 }
 
 /// Returns the paths of the fields that contain the redaction marker.
-fn fields_with_marker(spec: &MonitorSpec) -> Vec<String> {
-    matching_fields(&serde_json::to_value(spec).unwrap_or_default(), &|text| text.contains(MARKER))
+pub fn fields_with_marker(spec: &MonitorSpec) -> Vec<String> {
+    fields_containing(spec, MARKER)
+}
+
+fn fields_containing(spec: &MonitorSpec, marker: &str) -> Vec<String> {
+    matching_fields(&serde_json::to_value(spec).unwrap_or_default(), &|text| text.contains(marker))
 }
 
 /// Returns the paths of the strings in `json` that match `predicate`.

@@ -18,6 +18,7 @@ async fn missed_reports_are_emailed_once_and_failures_recorded() {
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.set_settings(settings);
 
+        editor.create_monitor("shop", json!({})).await;
         let mut manifest = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
         editor.apply(manifest.clone()).await;
         let mut tx = store.begin().await.unwrap();
@@ -88,6 +89,26 @@ async fn report_email_waits_for_complete_history() {
         tx.commit().await.unwrap();
         report_mails::run_once(&editor.app.shared).await.unwrap();
         assert!(server.next_email().await.text.contains("Average uptime: no data"));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn report_without_monitors_is_not_emailed() {
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store.clone()).await;
+        let schedule = json!({ "name": "daily", "every": "day", "to": ["ann@example.com"] });
+        editor.create("report-schedules", schedule).await;
+        let mut tx = store.begin().await.unwrap();
+        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![24 * HOUR])
+            .await
+            .unwrap();
+        tx.commit().await.unwrap();
+
+        report_mails::run_once(&editor.app.shared).await.unwrap();
+        let email = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
+        assert!(email["failure"].as_str().unwrap().contains("selects no monitors"), "{email}");
+        assert!(email["sent_at"].is_null() && email["next_at"].is_null(), "{email}");
     })
     .await;
 }

@@ -156,6 +156,17 @@ impl EmailSender {
         result
     }
 
+    /// Runs a session up to the sender address, without sending a message.
+    pub(super) async fn probe(&self) -> anyhow::Result<()> {
+        let _permit = self.permits.total.acquire().await;
+        let login = self.credentials().await.map_err(anyhow::Error::msg)?;
+        let session = session::open(self, login).await;
+        let mut connection =
+            session.map_err(|error| anyhow::Error::msg(advice::describe(&error, self)))?;
+        session::quit(&mut connection).await;
+        Ok(())
+    }
+
     async fn credentials(&self) -> Result<Option<session::Login>, String> {
         let Some((tokens, user)) = self.oauth_tokens.as_ref().zip(self.server.user.clone()) else {
             return Ok(self.server.credentials.clone().map(session::Login::Password));

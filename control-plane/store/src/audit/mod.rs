@@ -199,6 +199,23 @@ pub async fn list_edits(
     tx.fetch_as(sql, values, entry_from_row).await
 }
 
+/// Returns the latest entry within `period` that gave one of these named secrets a new value.
+pub async fn find_secret_rotation(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    lowercase_names: Vec<String>,
+    period: RangeInclusive<Timestamp>,
+) -> Result<Option<Entry>, StoreError> {
+    // The condition on the length selects the partial index.
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM audit_log
+        WHERE organisation_id = $1 AND kind = 'secret' AND LENGTH(subject) <= 500
+            AND +at BETWEEN $2 AND $3 AND action = 'changed' AND changes LIKE '%\"value\":[%'
+            AND LOWER(subject) ", texts "$4", " ORDER BY +at DESC, id DESC LIMIT 1");
+    let (from, to) = period.into_inner();
+    tx.fetch_optional_as(sql, params![organisation, from, to, lowercase_names], entry_from_row)
+        .await
+}
+
 /// Returns the entries that renamed a monitor, channel or region, oldest first, starting after the
 /// entry with the given time and ID.
 pub async fn list_renames(

@@ -30,8 +30,8 @@ pub async fn get_dead_letter(
     tx.fetch_optional_as(SQL, params![organisation_id, id], delivery_from_row).await
 }
 
-/// Requeues a dead letter and resets its attempt count. Returns `false` if `id` is not a dead
-/// letter.
+/// Requeues a dead letter and resets its attempt count and error. Returns `false` if `id` is not
+/// a dead letter.
 ///
 /// `outcome_unknown` is preserved, because an earlier attempt may still have arrived.
 pub async fn replay(
@@ -41,12 +41,12 @@ pub async fn replay(
     now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = $3,
-            replayed_at = $3, settled_at = NULL
+            replayed_at = $3, settled_at = NULL, last_error = NULL
         WHERE organisation_id = $1 AND id = $2 AND state = 'dead'";
     Ok(tx.execute(SQL, params![organisation_id, id, now]).await? == 1)
 }
 
-/// Requeues the dead letters that failed within `failed_at`, and returns the number requeued.
+/// Requeues the dead letters that failed within `failed_at`, and returns their IDs.
 ///
 /// `channel_ids` must not include disabled channels.
 pub async fn replay_all(
@@ -55,13 +55,13 @@ pub async fn replay_all(
     channel_ids: Vec<ChannelId>,
     failed_at: std::ops::Range<Timestamp>,
     now: Timestamp,
-) -> Result<u64, StoreError> {
+) -> Result<Vec<DeliveryId>, StoreError> {
     let sql = crate::in_list_sql!(tx, "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = $5,
-            replayed_at = $5, settled_at = NULL
+            replayed_at = $5, settled_at = NULL, last_error = NULL
         WHERE organisation_id = $1 AND state = 'dead' AND settled_at >= $3 AND settled_at < $4
-            AND channel_id ", uuids "$2", "");
+            AND channel_id ", uuids "$2", " RETURNING id");
     let values = params![organisation_id, channel_ids, failed_at.start, failed_at.end, now];
-    tx.execute(sql, values).await
+    tx.fetch_as(sql, values, |row| row.get("id")).await
 }
 
 /// Requeues dead-lettered notifications for channels that are now healthy, so that those channels

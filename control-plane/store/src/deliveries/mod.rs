@@ -128,6 +128,16 @@ pub async fn get(
     tx.fetch_optional_as(SQL, params![organisation_id, id], delivery_from_row).await
 }
 
+/// Looks up several deliveries by ID.
+pub async fn get_many(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    ids: Vec<DeliveryId>,
+) -> Result<Vec<Delivery>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT * FROM deliveries WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    tx.fetch_as(sql, params![organisation_id, ids], delivery_from_row).await
+}
+
 /// Criteria for listing deliveries.
 #[derive(Debug, Clone, Default)]
 pub struct DeliveryFilter {

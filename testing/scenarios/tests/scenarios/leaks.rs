@@ -38,7 +38,10 @@ pub(crate) async fn wait_for_alerts(
 
 /// Fails if the response of any GET endpoint contains one of `secrets`.
 pub(crate) async fn ensure_no_api_leaks(testbed: &Testbed, secrets: &[&str]) -> Result<()> {
-    for (path, response) in &api_snapshot::record(&testbed.client, &clock::timestamp()).await? {
+    let mut responses = api_snapshot::record(&testbed.client, &clock::timestamp()).await?;
+    let readiness = testbed.client.get(api_snapshot::READINESS_PATH).await?;
+    responses.insert(api_snapshot::READINESS_PATH.to_owned(), readiness);
+    for (path, response) in &responses {
         for secret in secrets {
             ensure!(!response.to_string().contains(secret), "GET {path}: {response}");
         }

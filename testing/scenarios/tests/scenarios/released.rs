@@ -127,6 +127,9 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
     }
 
     compare_responses(&testbed, &recording).await?;
+    if recording.responses.contains_key(api_snapshot::READINESS_PATH) {
+        compare_readiness(&mut testbed, &recording).await?;
+    }
     if let Some(credentials) = &recording.credentials {
         check_credentials(&testbed, credentials).await?;
     }
@@ -190,6 +193,22 @@ async fn check_recorded_data(
     Ok(())
 }
 
+/// Compares the readiness list while the public URL is the control plane's own address, because the
+/// control plane connects to that URL. The recorded URL applies again after the next restart.
+async fn compare_readiness(testbed: &mut Testbed, recording: &Recording) -> Result<()> {
+    let [(variable, recorded_url), _] = installation::SETTINGS;
+    let own_url = testbed.control_plane.url();
+    testbed.control_plane.terminate().await?;
+    testbed.control_plane.set_env(variable, &own_url);
+    testbed.control_plane.start().await?;
+    testbed.control_plane.set_env(variable, recorded_url);
+
+    let differences =
+        api_snapshot::find_readiness_differences(&testbed.client, &recording.responses).await?;
+    ensure!(differences.is_empty(), "the readiness list differs:\n{}", differences.join("\n"));
+    Ok(())
+}
+
 /// Checks that the upgraded API returns the recorded responses.
 async fn compare_responses(testbed: &Testbed, recording: &Recording) -> Result<()> {
     let mut differences =
@@ -197,8 +216,6 @@ async fn compare_responses(testbed: &Testbed, recording: &Recording) -> Result<(
     differences.retain(|diff| !EXPECTED_DIFFERENCES.lines().any(|line| line == diff.as_str()));
     // The decisions of an earlier version are shown as recorded, and aren't replayed.
     differences.retain(|diff| !diff.ends_with(r#" replay result: was "same", is "unknown""#));
-    // Backups are now on by default, and the first one may finish at any moment.
-    differences.retain(|diff| !diff.starts_with("readiness items backup "));
 
     let age = clock::now().duration_since(recording.agents_stopped_at.parse()?);
     if age < AGENT_LAG_PERIOD {

@@ -38,6 +38,9 @@ async fn responses_to_generated_requests_match_schema() -> Result<()> {
 
     let (mut testbed, _) = installation::open(Path::new(INSTALLATION_ARCHIVE)).await?;
     testbed.control_plane.set_roles(Some(API_ROLE));
+    // The readiness checklist connects to the public URL.
+    let own_url = testbed.control_plane.url();
+    testbed.control_plane.set_env("HYPERVERGE_SERVER__PUBLIC_URL", &own_url);
     // Trust forwarded addresses, so that the Schemathesis hooks can send wrong passwords from a
     // different client address without locking the test out.
     testbed.control_plane.set_env("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");

@@ -1,5 +1,6 @@
 //! Endpoints that drain or resume one agent, or several at once.
 
+use super::list_uncovered_regions;
 use crate::caller::Admin;
 use crate::input::JsonBody;
 use crate::limits::MAX_SELECTED_AGENTS;
@@ -11,6 +12,7 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::{Tx, audit};
 use std::collections::BTreeSet;
+use std::slice::from_ref;
 
 /// Drains an agent by moving its monitors to other agents in the region. It keeps any monitors that
 /// no other agent can run. A draining agent can go offline without raising an alert, provided that
@@ -69,7 +71,11 @@ async fn update_one(
 ) -> Result<Json<types::Agent>, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let agent = set_draining(&mut tx, caller, id, is_draining).await?;
-    let agent = agent.ok_or_else(|| Problem::not_found("agent"))?;
+    let mut agent = agent.ok_or_else(|| Problem::not_found("agent"))?;
+    if is_draining {
+        agent.warnings =
+            list_uncovered_regions(&mut tx, caller.organisation, from_ref(&agent)).await?;
+    }
     tx.commit().await?;
     api.shared.wake_signals.planner.notify_one();
     Ok(Json(agent))
@@ -97,9 +103,11 @@ async fn update_many(
             Problem::invalid_field("ids", "must contain only the IDs of existing agents")
         })?);
     }
+    let drained = if is_draining { &agents[..] } else { &[] };
+    let warnings = list_uncovered_regions(&mut tx, caller.organisation, drained).await?;
     tx.commit().await?;
     api.shared.wake_signals.planner.notify_one();
-    Ok(Json(types::UpdatedAgents { agents }))
+    Ok(Json(types::UpdatedAgents { agents, warnings }))
 }
 
 /// Returns the updated agent, or `None` if the caller's organisation has no such agent.

@@ -9,9 +9,11 @@ mod versions;
 
 use crate::{Api, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
+use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_store::agents::{Agent, AgentState};
+use hyperverge_control_store::agents::{self, Agent, AgentState};
 use hyperverge_control_store::{StoreError, Tx, assignments, key_fingerprints};
+use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -55,5 +57,27 @@ async fn to_response(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreErr
         lost_at: agent.lost_at.map(ApiTimestamp::from),
         wall_skew_ms: agent.wall_skew_ms.map(TimeDelta::as_millis),
         complete_through: agent.complete_through.map(ApiTimestamp::from),
+        warnings: Vec::new(),
     })
+}
+
+/// Warns about each region of the `removed` agents in which no other agent can take their monitors.
+async fn list_uncovered_regions(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    removed: &[types::Agent],
+) -> Result<Vec<String>, StoreError> {
+    let mut regions = BTreeSet::from_iter(removed.iter().map(|agent| &agent.region));
+    for agent in agents::list_enrolled(tx, organisation).await? {
+        if agent.status().is_connected() && !agent.is_draining {
+            regions.remove(&agent.region);
+        }
+    }
+    let describe = |region| {
+        format!(
+            "region {region} has no other agent online, so its monitors can't move. Add or resume \
+             an agent there."
+        )
+    };
+    Ok(regions.into_iter().map(describe).collect())
 }

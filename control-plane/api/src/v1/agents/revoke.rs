@@ -30,7 +30,9 @@ pub(super) async fn revoke(
     agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
     let agent = agents::find(&mut tx, &id).await?.ok_or_else(not_found)?;
     audit::record_action(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
-    let agent = super::to_response(&mut tx, agent).await?;
+    let mut agent = super::to_response(&mut tx, agent).await?;
+    agent.warnings =
+        super::list_uncovered_regions(&mut tx, organisation, std::slice::from_ref(&agent)).await?;
     tx.commit().await?;
 
     api.shared.wake_signals.gateway.notify_one();

@@ -4,6 +4,7 @@
 mod delete;
 mod discard;
 mod list;
+mod outcome;
 mod replay;
 mod replay_all;
 
@@ -43,6 +44,7 @@ fn to_response(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
         created_at: ApiTimestamp::from(delivery.created_at),
         dead_at: delivery.settled_at.map(ApiTimestamp::from),
         replayed_at: delivery.replayed_at.map(ApiTimestamp::from),
+        warnings: Vec::new(),
     }
 }
 

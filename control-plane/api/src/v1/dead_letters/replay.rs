@@ -1,6 +1,6 @@
 //! `POST /dead-letters/{id}/replay`.
 
-use super::{authorise, not_found};
+use super::{authorise, not_found, outcome};
 use crate::caller::TeamEditor;
 use crate::input::Id;
 use crate::{Api, Problem};
@@ -11,7 +11,8 @@ use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_store::{audit, deliveries};
 
 /// Resends a failed notification with the same ID and a reset retry count. The notification states
-/// how late it is and the current status of the incident.
+/// how late it is and the current status of the incident. The response shows the result of the first
+/// attempt, unless that takes more than 5 seconds.
 #[utoipa::path(post, path = "/dead-letters/{id}/replay", tag = "notification", operation_id = "replay_dead_letter",
     params(("id" = Uuid, Path, description = "The failed notification ID")),
     responses((status = 200, body = types::DeadLetter), (status = 409, description = "The channel is disabled")))]
@@ -34,10 +35,11 @@ pub(super) async fn replay(
         return Err(not_found());
     }
 
-    let replayed_delivery =
-        deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     audit::record_action(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;
-    api.shared.wake_signals.delivery.notify_one();
-    Ok(Json(super::to_response(replayed_delivery, &channel)))
+
+    let mut resent = outcome::wait_for_attempts(&api, organisation, &[id]).await?;
+    let warnings = outcome::list_warnings(&resent, std::slice::from_ref(&channel));
+    let response = super::to_response(resent.pop().ok_or_else(not_found)?, &channel);
+    Ok(Json(types::DeadLetter { warnings, ..response }))
 }

@@ -1,7 +1,9 @@
 //! `POST /dead-letters/replay`.
 
+use super::outcome;
 use crate::caller::TeamEditor;
 use crate::input::JsonBody;
+use crate::limits::MAX_AWAITED_RESENDS;
 use crate::{Api, Problem, teams};
 use axum::Json;
 use axum::extract::State;
@@ -12,6 +14,7 @@ use hyperverge_control_store::{channels, deliveries};
 use hyperverge_protocol::problem::FieldProblem;
 
 /// Resends failed notifications in bulk. For a team editor, only their teams' channels are included.
+/// The response shows the results of the attempts that finish within 5 seconds.
 #[utoipa::path(post, path = "/dead-letters/replay", tag = "notification", operation_id = "replay_dead_letters",
     request_body = types::ResendRequest, responses((status = 200, body = types::ResendResult)))]
 pub(super) async fn replay_all(
@@ -43,24 +46,33 @@ pub(super) async fn replay_all(
         ..to.map_or(Timestamp::MAX, Timestamp::from);
     let mut channel_ids = Vec::new();
     let mut disabled_channels = Vec::new();
-    for channel in selected_channels {
-        if !teams::is_authorised(&mut tx, caller, &channel).await? {
+    for channel in &selected_channels {
+        if !teams::is_authorised(&mut tx, caller, channel).await? {
             continue;
         }
         match channel.disabled_reason {
-            Some(_) => disabled_channels.push(channel.name),
+            Some(_) => disabled_channels.push(channel.name.clone()),
             None => channel_ids.push(channel.id),
         }
     }
-    let replayed_count =
-        deliveries::replay_all(&mut tx, organisation, channel_ids, time_range, now).await?;
+    let ids = deliveries::replay_all(&mut tx, organisation, channel_ids, time_range, now).await?;
 
-    let changes = Diff::added(&Field::Replayed(replayed_count));
-    let kind = "dead-letter";
+    let replayed = ids.len() as u64;
+    let changes = Diff::added(&Field::Replayed(replayed));
     let name = name.as_deref().map_or("all channels", str::trim);
-    let entry = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
+    let entry =
+        AuditEvent { action: "resent", kind: "dead-letter", id: String::new(), name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
-    api.shared.wake_signals.delivery.notify_one();
-    Ok(Json(types::ResendResult { replayed: replayed_count, disabled_channels }))
+
+    let awaited_ids = &ids[..ids.len().min(MAX_AWAITED_RESENDS)];
+    let resent = outcome::wait_for_attempts(&api, organisation, awaited_ids).await?;
+    let delivered =
+        resent.iter().filter(|item| item.was_accepted_by(Timestamp::MAX)).count() as u64;
+    let failed = resent.iter().filter(|item| item.last_error.is_some()).count() as u64;
+    let mut warnings = outcome::list_warnings(&resent, &selected_channels);
+    for name in &disabled_channels {
+        warnings.push(format!("Skipped the disabled channel {name}. Enable it and try again."));
+    }
+    Ok(Json(types::ResendResult { replayed, delivered, failed, disabled_channels, warnings }))
 }

@@ -6,7 +6,7 @@ use crate::resource::{Context, Stored};
 use crate::{Problem, teams};
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::incident::IncidentCloseReason;
-use hyperverge_control_core::secrets::{redact, restore};
+use hyperverge_control_core::secrets::{fields_with_marker, redact, restore};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::comparisons;
 use hyperverge_control_store::monitors::{self, Monitor};
@@ -72,8 +72,10 @@ pub(super) async fn update(
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
 
     // Detect secret changes separately, because the diff redacts secrets on both sides.
-    let with_old_secrets = restore(redact(&spec), current_spec.as_ref());
-    let has_new_secret =
-        old_spec == monitor.spec || with_old_secrets.is_ok_and(|restored| restored != spec);
+    let has_new_secret = match restore(redact(&spec), current_spec.as_ref()) {
+        Ok(with_old_secrets) => with_old_secrets != spec || old_spec == monitor.spec,
+        // The old secrets, if there were any, don't fit the new settings.
+        Err(_) => !fields_with_marker(&old_spec).is_empty(),
+    };
     Ok(Stored { changed_secret: has_new_secret.then_some("secrets"), ..monitor.into() })
 }

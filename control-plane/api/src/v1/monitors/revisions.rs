@@ -4,14 +4,16 @@ use super::KIND;
 use crate::caller::Viewer;
 use crate::id::Id;
 use crate::input::Params;
-use crate::limits::{MAX_REVISION_AUDIT_ENTRIES, RENAME_BATCH_SIZE};
+use crate::limits::{MAX_REVISION_AUDIT_ENTRIES, MAX_ROTATION_DELAY, RENAME_BATCH_SIZE};
 use crate::page::{Page, PageQuery, Paged};
 use crate::{Api, Problem};
 use axum::extract::State;
-use hyperverge_api_types::MonitorRevision;
-use hyperverge_control_core::audit::Diff;
+use hyperverge_api_types::{Embedded, MonitorRevision};
+use hyperverge_control_core::audit::{Changes, Diff, secret_change};
 use hyperverge_control_core::ids::{AuditEntryId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::name_changes::replace_name;
+use hyperverge_control_core::secrets::named::monitor_references;
+use hyperverge_control_core::secrets::{MARKER, OUTDATED_MARKER, fields_with_marker};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, AuditedResource, Entry};
 use hyperverge_control_store::monitor_revisions::{self, Revision};
@@ -29,7 +31,12 @@ pub(super) async fn list(
     Params(page): Params<PageQuery>,
 ) -> Result<Paged<MonitorRevision>, Problem> {
     let organisation = caller.organisation;
-    let before = page.parse_cursor(|key| key.parse().ok())?.unwrap_or(i64::MAX);
+    // The cursor also carries the latest revision that is known to have changed the secrets.
+    let parse_cursor = |key: &str| {
+        let (before, secrets_revision) = key.split_once(':')?;
+        before.parse::<i64>().ok().zip(secrets_revision.parse::<i64>().ok())
+    };
+    let (before, mut secrets_revision) = page.parse_cursor(parse_cursor)?.unwrap_or((i64::MAX, 0));
     let mut tx = api.shared.store.read().await?;
     // The extra row that detects another page is also the predecessor of this page's last revision.
     let revisions =
@@ -47,10 +54,39 @@ pub(super) async fn list(
             .await?;
 
     let specs = follow_renames(&mut tx, organisation, &revisions, oldest.created_at).await?;
-    let items = revisions.iter().zip(specs).enumerate().map(|(index, (revision, spec))| {
-        to_response(revision, revisions.get(index + 1), find_edit(revision, &edits), spec)
-    });
-    Paged::new(items.collect(), &page, |item| item.revision.to_string())
+    let mut items = Vec::new();
+    for (index, (revision, spec)) in revisions.iter().zip(specs).enumerate() {
+        let mut edit = find_edit(revision, &edits).cloned();
+        let mut changes = Changes::new();
+        if let Some(previous) = revisions.get(index + 1) {
+            changes =
+                describe_changes(&mut tx, organisation, previous, revision, &mut edit).await?;
+            // A secret that is removed and later added again may also have another value.
+            if changes.contains_key("secrets")
+                || fields_with_marker(&previous.spec) != fields_with_marker(&revision.spec)
+            {
+                secrets_revision = secrets_revision.max(revision.revision);
+            }
+        }
+        let is_outdated = revision.revision < secrets_revision;
+        items.push(MonitorRevision {
+            revision: revision.revision,
+            created_at: revision.created_at.into(),
+            actor: edit.map(|edit| edit.actor),
+            changes,
+            spec: if is_outdated {
+                mark_outdated(&spec).map_err(Problem::internal)?
+            } else {
+                spec.into()
+            },
+        });
+    }
+    Paged::new(items, &page, |item| format!("{}:{secrets_revision}", item.revision))
+}
+
+fn mark_outdated(spec: &MonitorSpec) -> serde_json::Result<Embedded<MonitorSpec>> {
+    let json = serde_json::to_string(spec)?.replace(MARKER, OUTDATED_MARKER);
+    serde_json::from_str(&json).map(Embedded::Json)
 }
 
 /// Finds the audit log entry of the request that saved `revision`, which is written just afterwards.
@@ -60,26 +96,29 @@ fn find_edit<'a>(revision: &Revision, edits: &'a [Entry]) -> Option<&'a Entry> {
     (edit.at == revision.created_at || !belongs_to_next).then_some(edit)
 }
 
-fn to_response(
+/// Returns what `revision` changed. If a named secret's new value caused the revision, this sets
+/// `edit` to that secret's audit log entry.
+async fn describe_changes(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    previous: &Revision,
     revision: &Revision,
-    previous: Option<&Revision>,
-    edit: Option<&Entry>,
-    spec: MonitorSpec,
-) -> MonitorRevision {
-    let mut changes = Diff::default();
-    if let Some(previous) = previous {
-        changes = Diff::between(&previous.spec, &revision.spec);
-        if changes.is_empty() || edit.is_some_and(|edit| edit.changes.contains_key("secrets")) {
-            changes.add_secret_change("secrets");
+    edit: &mut Option<Entry>,
+) -> Result<Changes, StoreError> {
+    let mut changes = Diff::between(&previous.spec, &revision.spec);
+    if changes.is_empty() && edit.is_none() {
+        let names = monitor_references(&revision.spec).into_iter().map(|(_, name)| name).collect();
+        let period = revision.created_at - MAX_ROTATION_DELAY..=revision.created_at;
+        *edit = audit::find_secret_rotation(tx, organisation, names, period).await?;
+        if let Some(Entry { subject, .. }) = edit {
+            return Ok(Changes::from_iter([(format!("secret.{subject}"), secret_change())]));
         }
     }
-    MonitorRevision {
-        revision: revision.revision,
-        created_at: revision.created_at.into(),
-        actor: edit.map(|edit| edit.actor.clone()),
-        changes: changes.into(),
-        spec: spec.into(),
+    if changes.is_empty() || edit.as_ref().is_some_and(|edit| edit.changes.contains_key("secrets"))
+    {
+        changes.add_secret_change("secrets");
     }
+    Ok(changes.into())
 }
 
 /// Returns each revision's settings, with the current names of the resources that they refer to.

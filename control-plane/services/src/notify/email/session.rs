@@ -80,8 +80,7 @@ pub(super) async fn send(
     message: &Message,
     progress: &SendProgress,
 ) -> AttemptResult {
-    let EmailSender { connector, server, .. } = sender;
-    let mut connection = match start_transaction(connector, server, login, message).await {
+    let mut connection = match start_transaction(sender, login, message).await {
         Ok(connection) => connection,
         Err(error) => {
             if let SessionError::Connect(error) = &error {
@@ -101,21 +100,23 @@ pub(super) async fn send(
 
     match reply {
         Ok(_) => {
-            if tokio::time::timeout(QUIT_TIMEOUT, connection.command(Quit)).await.is_err() {
-                debug!("the SMTP server did not respond to QUIT");
-            }
+            quit(&mut connection).await;
             AttemptResult::Accepted
         }
         Err(error) => classify_send_error(&error),
     }
 }
 
-/// Runs the session up to and including `DATA`, so that the server is ready to receive the message.
-async fn start_transaction(
-    connector: &Connector,
-    server: &SmtpServer,
+pub(super) async fn quit(connection: &mut AsyncSmtpConnection) {
+    if tokio::time::timeout(QUIT_TIMEOUT, connection.command(Quit)).await.is_err() {
+        debug!("the SMTP server did not respond to QUIT");
+    }
+}
+
+/// Runs the session up to and including `MAIL FROM`.
+pub(super) async fn open(
+    EmailSender { connector, server, from, .. }: &EmailSender,
     login: Option<Login>,
-    message: &Message,
 ) -> Result<AsyncSmtpConnection, SessionError> {
     let tcp = connector.connect_tcp(&server.url, server.port).await?;
     let client_id = ehlo_identity(tcp.local_addr().ok());
@@ -138,10 +139,19 @@ async fn start_transaction(
         run_step("login", COMMAND_TIMEOUT, authenticate(&mut connection, login)).await?;
     }
 
-    let envelope = message.envelope();
-    let mail_from = Mail::new(envelope.from().cloned(), Vec::new());
+    let mail_from = Mail::new(Some(from.email.clone()), Vec::new());
     run_step("sender", COMMAND_TIMEOUT, connection.command(mail_from)).await?;
-    for recipient in envelope.to() {
+    Ok(connection)
+}
+
+/// Runs the session up to and including `DATA`, so that the server is ready to receive the message.
+async fn start_transaction(
+    sender: &EmailSender,
+    login: Option<Login>,
+    message: &Message,
+) -> Result<AsyncSmtpConnection, SessionError> {
+    let mut connection = open(sender, login).await?;
+    for recipient in message.envelope().to() {
         let rcpt = Rcpt::new(recipient.clone(), Vec::new());
         run_step("recipient", COMMAND_TIMEOUT, connection.command(rcpt)).await?;
     }
