@@ -224,3 +224,5 @@ class ConsoleSuppressions(ShellCase):
         again = self.shell("! hyperverge maintenance end-occurrence backup")
         self.assertIn("no occurrence in progress", again.stderr)
         self.assertRegex(self.shell("hyperverge maintenance list").stdout, "yes +slow with env!=")
+        self.shell("hyperverge maintenance edit backup --label tier=db")
+        self.assertEqual(self.api.call("GET", "maintenance-windows/backup")["state"], "pending")

@@ -34,6 +34,10 @@ pub(super) async fn replace(
         // Continue the revisions, so that a client that addresses the window by name sees the change.
         let mut row = suppressions::new_row(ctx, old_row.suppression.kind, window).await?;
         row.revision = old_row.revision + 1;
+        // An edit must not restart an occurrence that a user has ended.
+        if let (Some(new), Some(old)) = (&mut row.recurrence, &old_row.recurrence) {
+            new.early_ends.extend(old.early_ends.last());
+        }
 
         let superseded = Loaded::<MaintenanceWindow>::new(ctx, old_row).await?;
         resource::delete(ctx, superseded).await?;
