@@ -253,7 +253,7 @@ async fn results_from_the_future_do_not_displace_the_latest() {
         assert!(addresses.await.unwrap()[&monitor].contains("5"));
         let details = observations::latest_details(&mut tx, organisation, ids(), since);
         assert_eq!(details.await.unwrap(), [(monitor, vec![1])]);
-        let is_real = |_, _, due_at| due_at == at(5_000);
+        let is_real = |_, _: &_, due_at| due_at == at(5_000);
         let seen = certificates::load_observed_certificates(&mut tx, organisation, ids(), is_real);
         assert!(seen.await.unwrap().contains_key(&monitor));
     })
