@@ -99,6 +99,18 @@ async function hiddenRowsAreNamed() {
   await dialog.waitFor();
   await write("/monitors", () => answerDialog("Resume", /Resume 1 monitor\?/));
   assert.deepEqual(await namesWhere(({ enabled }) => enabled === false), []);
+}
+
+async function clickSurvivesAWrappingChip() {
+  const note = "w".repeat(60);
+  await clickButton(toolbar, "Edit…");
+  await toolbar.getByRole("combobox", { name: "Add labels" }).fill(`note:${note}`);
+  await page.keyboard.press("Escape");
+  // The press turns the text into a chip, which wraps and moves the button before the release.
+  await toolbar.getByRole("button", { name: "Update 1 monitor" }).click({ delay: 100 });
+  await answerDialog("Update");
+  await toolbar.locator("form").waitFor({ state: "detached" });
+  assert.equal((await stored("old")).labels.note, note);
   await clickButton(toolbar, "Clear selection");
 }
 
@@ -196,18 +208,13 @@ async function routeKeepsRotationAndMerges() {
 
   await pickOption(route, "Labels", "env:stage");
   await callApi("PATCH", "/routes/duty", { channels: ["ben"] });
-  // This chip wraps when the click on Save takes the focus, which moves the button.
-  const longLabel = `note:${"w".repeat(60)}`;
-  await page.setViewportSize({ width: 390, height: 844 });
-  await route.getByRole("combobox", { name: "Labels" }).fill(longLabel);
-  await route.getByRole("button", { name: "Save" }).click({ delay: 100 });
+  await clickButton(route, "Save");
   await route.locator("form").waitFor({ state: "detached" });
-  await page.setViewportSize({ width: 1440, height: 900 });
 
   const saved = await callApi("GET", "/routes/duty");
   assert.deepEqual(
     [saved.channels, saved.rotation.channels, saved.rotation.every, saved.match.labels],
-    [["ben"], ["ann", "ben"], "5d", { env: "stage", note: "w".repeat(60) }],
+    [["ben"], ["ann", "ben"], "5d", { env: "stage" }],
   );
 }
 
@@ -268,6 +275,7 @@ async function bulkDeleteHandlesDependencies() {
 
 await bulkEditFollowsTheSelector();
 await hiddenRowsAreNamed();
+await clickSurvivesAWrappingChip();
 await unsavedMonitorIsGuarded();
 await monitorEditsMergeByField();
 await previewsClearWithTheirInputs();

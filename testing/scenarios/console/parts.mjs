@@ -67,7 +67,7 @@ async function unmatchedWindowShowsDurationAndWarning() {
     ...windowSchedule,
   });
   await page.reload();
-  for (const text of ["of each month, for 1h 30m", "currently has no effect"])
+  for (const text of ["of each month at 02:00, for 1h 30m", "currently has no effect"])
     await listRow("Patching").getByText(text).waitFor();
 }
 

@@ -176,11 +176,15 @@ async function editAndDeleteSecrets(page) {
 
   await saveAllowedHosts(page, `${shopOrigin}, *.example.com`);
   await secretRow(page, "SHOP").locator("dd", { hasText: "*.example.com" }).waitFor(WAIT_OPTIONS);
-  await saveAllowedHosts(staleTab, shopOrigin);
+  await saveAllowedHosts(staleTab, `${shopOrigin}, stale.example.com`);
   await staleTab
     .getByText("Someone else changed this while you were editing.")
     .waitFor(WAIT_OPTIONS);
 
+  await staleTab.getByLabel("Their version").check();
+  await clickButton(staleTab.getByRole("alertdialog"), "Save");
+  await secretRow(staleTab, "SHOP").locator("form").waitFor({ state: "detached" });
+  await secretRow(staleTab, "SHOP").locator("dd", { hasText: "*.example.com" }).waitFor();
   await staleTab.close();
   await clickAndConfirm(secretRow(page, "SHOP"), "Delete");
   await page.getByText("cannot be deleted: monitor shop").waitFor(WAIT_OPTIONS);
