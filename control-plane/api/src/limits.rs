@@ -130,6 +130,8 @@ pub const MAX_EXPLAIN_MISSED_RANGES: i64 = 5_000;
 /// Soft limit on the number of (monitor, region) pairs per page of a region comparison. The page
 /// ends after the monitor that reaches the limit.
 pub const COMPARISON_SERIES_PER_PAGE: usize = 400;
+/// Maximum number of region comparisons whose order is kept between pages.
+pub const MAX_CACHED_COMPARISONS: usize = 4;
 /// Maximum number of slowdowns returned per monitor and region.
 pub const MAX_LISTED_SLOWDOWNS: i64 = 20;
 /// Regional differences are reloaded on every request if they affect at most this many monitors.

@@ -47,7 +47,7 @@ mod status_subscribers;
 mod suppressions;
 
 pub(super) use board::BoardCache;
-pub(super) use comparison::DifferenceCache;
+pub(super) use comparison::{DifferenceCache, OrderCache};
 pub use enrollment_tokens::issue_local_agent_token;
 pub(crate) use imports::ConverterPool;
 pub use imports::convert_upload;

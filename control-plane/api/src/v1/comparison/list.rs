@@ -1,5 +1,6 @@
 //! `GET /region-comparison`.
 
+use super::order::{Listing, Order};
 use super::stats;
 use crate::caller::Viewer;
 use crate::input::Params;
@@ -75,17 +76,13 @@ pub(super) async fn compare(
         return Err(Problem::invalid_field("from", "must be in the past and earlier than `to`"));
     }
 
-    let matches = query.find_monitors(&mut tx, organisation).await?;
-    let ranks = if matches.len() > 1 || !after_key.is_empty() {
-        region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?
-    } else {
-        Default::default()
+    let filters = [&query.monitor, &query.text, &query.label, &query.region].map(Clone::clone);
+    let listing = Listing { organisation, as_of, range: range.clone(), filters };
+    let order = match api.comparison_orders.take(&listing) {
+        Some(order) => order,
+        None => query.sort_monitors(&mut tx, &listing).await?,
     };
-    let with_sort_key =
-        |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
-    let mut remaining_monitors: Vec<(String, MonitorId)> =
-        matches.into_iter().map(with_sort_key).filter(|(key, _)| *key > after_key).collect();
-    remaining_monitors.sort_unstable();
+    let remaining_monitors = &order[order.partition_point(|(key, _)| *key <= after_key)..];
 
     let ids: Vec<MonitorId> = remaining_monitors.iter().take(limit).map(|(_, id)| *id).collect();
     let loaded_monitors = states::load_monitors(&mut tx, organisation, &ids).await?;
@@ -102,6 +99,10 @@ pub(super) async fn compare(
 
     let next_cursor = (processed_count < remaining_monitors.len())
         .then(|| format!("{as_of} {}", remaining_monitors[processed_count - 1].0));
+    // The console polls the first page, which would evict the listings that are being paged.
+    if next_cursor.is_some() && !after_key.is_empty() {
+        api.comparison_orders.insert(listing, order);
+    }
     Ok(Paged::with_next_key(
         stats::load(&mut tx, organisation, &page_monitors, &range, now).await?,
         next_cursor,
@@ -121,6 +122,23 @@ fn parse_cursor(key: &str, now: Timestamp) -> Result<(Timestamp, String), Proble
 }
 
 impl ComparisonQuery {
+    async fn sort_monitors(self, tx: &mut Tx, listing: &Listing) -> Result<Order, Problem> {
+        let Listing { organisation, as_of, range, .. } = listing;
+        let is_first_page = self.cursor.is_none();
+        let matches = self.find_monitors(tx, *organisation).await?;
+        let ranks = if matches.len() > 1 || !is_first_page {
+            region_comparison::rank_affected_monitors(tx, *organisation, range, *as_of).await?
+        } else {
+            Default::default()
+        };
+
+        let with_sort_key =
+            |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
+        let mut order: Vec<_> = matches.into_iter().map(with_sort_key).collect();
+        order.sort_unstable();
+        Ok(order.into())
+    }
+
     /// Returns the IDs and names of all monitors that match the filters.
     async fn find_monitors(
         self,

@@ -2,9 +2,11 @@
 
 mod differences;
 mod list;
+mod order;
 mod stats;
 
 pub(crate) use differences::DifferenceCache;
+pub(crate) use order::OrderCache;
 
 use crate::Api;
 use utoipa_axum::router::OpenApiRouter;
