@@ -28,8 +28,9 @@ pub const SPOOL_QUEUE_CAPACITY: usize = 256;
 pub const SPOOL_CACHE_BYTES: usize = 8 * 1024 * 1024;
 /// Maximum size of a record in a spool segment.
 pub const MAX_RECORD_BYTES: usize = hyperverge_protocol::limits::MAX_FRAME_BYTES + 1_024;
-/// How often the spool's metadata file is updated.
-pub const SPOOL_META_INTERVAL_MS: i64 = 10_000;
+/// How often the spool's metadata file is updated. After a crash, the agent resends the batches that
+/// were acknowledged since then, and the control plane ignores them.
+pub const SPOOL_META_INTERVAL_MS: i64 = 300_000;
 /// Capacity of the queue of frames received from the control plane.
 pub const RECV_QUEUE_CAPACITY: usize = 64;
 /// Capacity of the queue of outgoing frames, including [`SEND_QUEUE_RESERVE`].
@@ -80,10 +81,13 @@ pub const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(5);
 pub const SHUTDOWN_ACK_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a check may overrun its timeout before it is aborted with `agent_fault`.
 pub const MAX_PROBE_OVERRUN: Duration = Duration::from_secs(2);
-/// Maximum time that the engine sleeps between loop iterations.
-pub const MAX_ENGINE_SLEEP_MS: i64 = 500;
-/// How often the clock offset and the assignment set's age are saved.
-pub const PERSIST_INTERVAL_MS: i64 = 30_000;
+/// Maximum time that the engine sleeps, and so takes to notice that the host was suspended.
+pub const MAX_ENGINE_SLEEP_MS: i64 = 5_000;
+/// How often the engine checks its shutdown deadlines.
+pub const SHUTDOWN_POLL_INTERVAL_MS: i64 = 500;
+/// How often the clock offset and the assignment set's age are saved. Both are relative to the boot
+/// clock, so only a crash of the whole host makes the assignments seem this much younger.
+pub const PERSIST_INTERVAL_MS: i64 = 900_000;
 /// Maximum lifetime of an assignment set.
 pub const MAX_ASSIGNMENTS_LIFETIME_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Maximum size of the cached assignment set file.
@@ -102,6 +106,8 @@ pub const HEALTHCHECK_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Interval at which the agent decides whether a fallback message is due.
 pub const FALLBACK_TICK: Duration = Duration::from_secs(1);
+/// Replaces [`FALLBACK_TICK`] while the agent has never had a fallback plan.
+pub const FALLBACK_TICK_WITHOUT_PLAN: Duration = Duration::from_secs(5);
 /// Timeout for one request to a fallback channel.
 pub const FALLBACK_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of the saved fallback plan or state.

@@ -269,9 +269,9 @@ impl App {
         tasks.spawn_periodic(&task_context, Some(Role::Api));
 
         let readiness = self.readiness.clone();
-        let store = shared.store.clone();
+        let watched = shared.clone();
         let stop = tasks.stop.clone();
-        tasks.spawn("health", async move { readiness.stuck_detector.watch(&store, stop).await });
+        tasks.spawn("health", async move { readiness.stuck_detector.watch(&watched, stop).await });
 
         if roles.contains(Role::Notifier) {
             let delivery_task = notify::run(shared.clone(), tasks.stop.clone());

@@ -1,18 +1,21 @@
 //! Collects check results into batches, and decides when to seal (finalise) each batch for upload.
 //!
 //! A result is buffered for at most one second, or less if it is urgent: a monitor's first failure,
-//! or the result of a confirmation check. A full batch is sealed immediately. When idle, an empty
-//! batch is sealed every ten seconds to advance `complete_through`, the time up to which all
-//! results have been reported.
+//! or the result of a confirmation check. A full batch is sealed immediately. A periodic batch is
+//! sealed at least every ten seconds to advance `complete_through`, the time up to which all
+//! results have been reported. Routine successes wait for that batch, which saves disk writes.
+//! All agents seal it at the same moment, so that the control plane can store them in one commit.
 //!
 //! Results recorded before the clock was synchronised are *undated*, and never share a batch with
 //! other results.
 
 use crate::limits::{
     EMPTY_BATCH_INTERVAL_MS, MAX_BATCH_DELAY_MS, MAX_MISSED_RANGES_PER_BATCH,
-    MIN_URGENT_BATCH_INTERVAL_MS, SEAL_RETRY_DELAY_MS, URGENT_BATCH_DELAY_MS,
+    MAX_WAITING_ROUTINE_ROWS, MIN_URGENT_BATCH_INTERVAL_MS, SEAL_RETRY_DELAY_MS,
+    URGENT_BATCH_DELAY_MS,
 };
 use crate::missed::{MissedRange, MissedRanges};
+use crate::schedule::Now;
 use hyperverge_protocol::limits::{MAX_BATCH_BYTES, MAX_BATCH_ROWS};
 use hyperverge_protocol::wire::ResultRow;
 use std::collections::VecDeque;
@@ -66,6 +69,7 @@ pub struct Batcher {
     /// When the oldest pending urgent row was added.
     urgent_since_ms: Option<i64>,
     sealed_at_ms: i64,
+    periodic_seal_ms: i64,
     /// The earliest time to retry after a batch couldn't be finalised for upload.
     retry_at_ms: i64,
 }
@@ -82,12 +86,25 @@ impl Batcher {
             pending_since_ms: None,
             urgent_since_ms: None,
             sealed_at_ms: boot_ms,
+            periodic_seal_ms: boot_ms + EMPTY_BATCH_INTERVAL_MS,
             retry_at_ms: i64::MIN,
         }
     }
 
     /// Adds the result of a completed check. `encoded_len` is the row's size on the wire.
     pub fn handle_row(
+        &mut self,
+        row: ResultRow,
+        encoded_len: usize,
+        clock_unsynced: bool,
+        boot_ms: i64,
+    ) {
+        self.handle_routine_row(row, encoded_len, clock_unsynced, boot_ms);
+        self.pending_since_ms.get_or_insert(boot_ms);
+    }
+
+    /// Like [`Self::handle_row`], but the result may wait for the periodic batch.
+    pub fn handle_routine_row(
         &mut self,
         row: ResultRow,
         encoded_len: usize,
@@ -104,7 +121,9 @@ impl Batcher {
         self.clock_unsynced = clock_unsynced;
         self.rows_bytes += bytes;
         self.rows.push(row);
-        self.pending_since_ms.get_or_insert(boot_ms);
+        if self.rows.len() > MAX_WAITING_ROUTINE_ROWS {
+            self.pending_since_ms.get_or_insert(boot_ms);
+        }
     }
 
     /// Marks the latest result as urgent, so that its batch is flushed sooner.
@@ -141,13 +160,12 @@ impl Batcher {
             return i64::MIN;
         }
 
-        let idle_deadline = self.sealed_at_ms + EMPTY_BATCH_INTERVAL_MS;
         let rows_deadline = self.pending_since_ms.map(|since| since + MAX_BATCH_DELAY_MS);
         let earliest_urgent_flush_ms = self.sealed_at_ms + MIN_URGENT_BATCH_INTERVAL_MS;
         let urgent_deadline = self
             .urgent_since_ms
             .map(|since| (since + URGENT_BATCH_DELAY_MS).max(earliest_urgent_flush_ms));
-        [rows_deadline, urgent_deadline].into_iter().flatten().fold(idle_deadline, i64::min)
+        [rows_deadline, urgent_deadline].into_iter().flatten().fold(self.periodic_seal_ms, i64::min)
     }
 
     /// Returns the number of buffered results, including those in completed batches that haven't
@@ -172,7 +190,7 @@ impl Batcher {
     /// `complete_through_ms` is the time up to which all results have been reported, and must be
     /// computed after adding the last row. Pass `None` while the clock is unsynchronised. No empty
     /// batch is produced in that case.
-    pub fn take(&mut self, complete_through_ms: Option<i64>, boot_ms: i64) -> VecDeque<DraftBatch> {
+    pub fn take(&mut self, complete_through_ms: Option<i64>, now: Now) -> VecDeque<DraftBatch> {
         self.finish_draft();
         while !self.missed_ranges.is_empty() {
             let missed_ranges = self.missed_ranges.take(MAX_MISSED_RANGES_PER_BATCH);
@@ -196,7 +214,11 @@ impl Batcher {
 
         self.pending_since_ms = None;
         self.urgent_since_ms = None;
-        self.sealed_at_ms = boot_ms;
+        self.sealed_at_ms = now.boot_ms;
+        // The margin prevents a second batch if the timer fired slightly early.
+        let phase_ms = (now.control_ms + URGENT_BATCH_DELAY_MS).rem_euclid(EMPTY_BATCH_INTERVAL_MS);
+        self.periodic_seal_ms =
+            now.boot_ms + URGENT_BATCH_DELAY_MS + EMPTY_BATCH_INTERVAL_MS - phase_ms;
         std::mem::take(&mut self.ready_drafts)
     }
 
@@ -227,6 +249,27 @@ mod tests {
         ResultRow { slot, ..ResultRow::default() }
     }
 
+    fn at(boot_ms: i64) -> Now {
+        Now { control_ms: boot_ms, boot_ms }
+    }
+
+    #[test]
+    fn routine_results_wait_for_the_periodic_batch_unless_something_happens() {
+        let mut batcher = Batcher::new(0);
+        batcher.take(Some(0), Now { control_ms: 63_000, boot_ms: 1_000 });
+        batcher.handle_routine_row(row(1), 10, false, 2_000);
+        assert_eq!(batcher.next_seal_ms(), 8_000, "a multiple of 10 s in control plane time");
+
+        batcher.handle_row(row(2), 10, false, 3_000);
+        assert_eq!(batcher.next_seal_ms(), 3_000 + MAX_BATCH_DELAY_MS);
+        assert_eq!(batcher.take(Some(1), at(4_000))[0].rows.len(), 2);
+
+        for slot in 0..=MAX_WAITING_ROUTINE_ROWS as i64 {
+            batcher.handle_routine_row(row(slot), 10, false, 5_000);
+        }
+        assert_eq!(batcher.next_seal_ms(), 5_000 + MAX_BATCH_DELAY_MS, "a busy agent doesn't wait");
+    }
+
     #[test]
     fn batch_is_flushed_after_one_second_or_ten_if_empty() {
         let mut batcher = Batcher::new(0);
@@ -234,12 +277,12 @@ mod tests {
         batcher.handle_row(row(1), 10, false, 300);
         batcher.handle_row(row(2), 10, false, 900);
         assert_eq!(batcher.next_seal_ms(), 300 + MAX_BATCH_DELAY_MS);
-        let drafts = batcher.take(Some(7), 1_300);
+        let drafts = batcher.take(Some(7), at(1_300));
         assert_eq!(drafts.len(), 1);
         assert_eq!(drafts[0].complete_through_ms, Some(7));
-        let empty = batcher.take(Some(9), 11_300);
+        let empty = batcher.take(Some(9), at(11_300));
         assert_eq!(empty, [DraftBatch { complete_through_ms: Some(9), ..DraftBatch::default() }]);
-        assert!(batcher.take(None, 21_300).is_empty(), "undated silence says nothing");
+        assert!(batcher.take(None, at(21_300)).is_empty(), "undated silence says nothing");
     }
 
     #[test]
@@ -249,7 +292,7 @@ mod tests {
         batcher.mark_urgent(2_000);
         assert_eq!(batcher.next_seal_ms(), 2_000 + URGENT_BATCH_DELAY_MS);
 
-        batcher.take(None, 2_100);
+        batcher.take(None, at(2_100));
         batcher.handle_row(row(2), 10, false, 2_150);
         assert_eq!(
             batcher.next_seal_ms(),
@@ -277,11 +320,11 @@ mod tests {
         batcher.handle_missed(missed, 0);
         assert_eq!(batcher.next_seal_ms(), i64::MIN, "there is a full batch");
 
-        let drafts = batcher.take(Some(1), 5_000);
+        let drafts = batcher.take(Some(1), at(5_000));
         batcher.requeue(drafts, 5_000);
         assert_eq!(batcher.next_seal_ms(), 5_000 + SEAL_RETRY_DELAY_MS);
         assert_eq!(batcher.pending_rows(), rows.clone().count());
-        let retried_drafts = batcher.take(Some(2), 5_100);
+        let retried_drafts = batcher.take(Some(2), at(5_100));
         let slots: Vec<i64> =
             retried_drafts.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
         assert_eq!(slots, rows.collect::<Vec<_>>());
@@ -296,7 +339,7 @@ mod tests {
         let mut batcher = Batcher::new(0);
         batcher.handle_row(row(1), 10, true, 0);
         batcher.handle_row(row(2), 10, false, 0);
-        let drafts = batcher.take(Some(1), 0);
+        let drafts = batcher.take(Some(1), at(0));
         let kinds: Vec<_> =
             drafts.iter().map(|draft| (draft.clock_unsynced, draft.complete_through_ms)).collect();
         assert_eq!(kinds, [(true, None), (false, Some(1))]);
@@ -319,7 +362,7 @@ mod tests {
                 batcher.handle_missed(missed, 0);
             }
 
-            let drafts = batcher.take(Some(1), 0);
+            let drafts = batcher.take(Some(1), at(0));
             let slots: Vec<i64> =
                 drafts.iter().flat_map(|draft| &draft.rows).map(|row| row.slot).collect();
             prop_assert_eq!(slots, (0..sizes.len() as i64).collect::<Vec<_>>());

@@ -62,6 +62,13 @@ pub const CLOCK_ROUNDING_US: i64 = 2_000;
 
 /// Maximum time that a result is buffered before its batch is finalised for upload.
 pub const MAX_BATCH_DELAY_MS: i64 = 1_000;
+/// Maximum number of routine results that wait for the periodic batch (see
+/// [`crate::batch::Batcher::handle_routine_row`]).
+pub const MAX_WAITING_ROUTINE_ROWS: usize = 100;
+/// Shortest check interval at which a result may wait for the periodic batch.
+pub const MIN_ROUTINE_INTERVAL_MS: i64 = 30_000;
+/// Number of scheduled checks that must pass after a problem before results are routine again.
+pub const CHECKS_BEFORE_ROUTINE: u8 = 10;
 /// Maximum time that an urgent result is buffered (see [`crate::batch::Batcher::mark_urgent`]).
 /// Results that arrive in the meantime join the same batch.
 pub const URGENT_BATCH_DELAY_MS: i64 = 100;

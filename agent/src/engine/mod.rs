@@ -246,8 +246,11 @@ impl<P: Prober> Engine<P> {
             Some(_) => i64::MAX,
             None => self.batcher.next_seal_ms().saturating_sub(now.boot_ms),
         };
-        let wait_us =
-            until_next_check_ms.min(until_flush_ms).clamp(0, limits::MAX_ENGINE_SLEEP_MS) * 1_000;
+        let max_wait_ms = match self.shutdown {
+            Some(_) => limits::SHUTDOWN_POLL_INTERVAL_MS,
+            None => limits::MAX_ENGINE_SLEEP_MS,
+        };
+        let wait_us = until_next_check_ms.min(until_flush_ms).clamp(0, max_wait_ms) * 1_000;
         // Subtract the time elapsed since `now`, which was rounded down to milliseconds.
         let elapsed_us = self.now_us() - now.control_ms.saturating_mul(1_000);
         Duration::from_micros(wait_us.saturating_sub(elapsed_us).max(0).unsigned_abs())
@@ -301,7 +304,11 @@ impl<P: Prober> Engine<P> {
             return;
         }
 
-        self.batcher.handle_row(row, encoded_len, undated, now.boot_ms);
+        if self.schedule.is_routine(ticket, outcome) {
+            self.batcher.handle_routine_row(row, encoded_len, undated, now.boot_ms);
+        } else {
+            self.batcher.handle_row(row, encoded_len, undated, now.boot_ms);
+        }
         if self.schedule.is_urgent(ticket, outcome) {
             self.batcher.mark_urgent(now.boot_ms);
         }
@@ -320,7 +327,7 @@ impl<P: Prober> Engine<P> {
             if is_synced { self.schedule.complete_through(now.control_ms) } else { None };
         let dropped_slots = self.batcher.take_dropped_count();
         self.context.metrics.missed_slots_dropped_total.inc_by(dropped_slots);
-        let drafts = self.batcher.take(complete_through_ms, now.boot_ms);
+        let drafts = self.batcher.take(complete_through_ms, now);
         if drafts.is_empty() {
             return;
         }

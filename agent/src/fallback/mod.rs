@@ -96,10 +96,13 @@ impl FallbackHandle {
     ) {
         let mut attempts = FuturesUnordered::new();
         loop {
+            let has_plan = self.lock().plan_version() > 0;
+            let tick =
+                if has_plan { limits::FALLBACK_TICK } else { limits::FALLBACK_TICK_WITHOUT_PLAN };
             tokio::select! {
                 () = stop.cancelled() => break,
                 Some(()) = attempts.next() => {}
-                () = tokio::time::sleep(limits::FALLBACK_TICK) => {}
+                () = tokio::time::sleep(tick) => {}
             }
 
             let now = self.now();

@@ -71,7 +71,13 @@ pub(super) async fn handle_request(
         let mut response = if is_cross_site_write(&request) && !is_origin_allowed {
             Problem::forbidden(CROSS_SITE_MESSAGE).into_response()
         } else {
-            next.run(request).await
+            // A write may create work at any point, up to its commit.
+            let is_write = !method.is_safe() && !route.starts_with("/ping/");
+            let wake = || is_write.then(|| api.shared.idle.wake());
+            wake();
+            let response = next.run(request).await;
+            wake();
+            response
         };
         response = render_problem(response, &id);
         response = conditional_request.apply(response).await;

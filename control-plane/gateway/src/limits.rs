@@ -83,3 +83,7 @@ pub const HEARTBEAT_DELAY_THRESHOLD: Duration = Duration::from_secs(8);
 
 /// Timeout for storing a fallback report. The session responds to no heartbeats in the meantime.
 pub(crate) const FALLBACK_REPORT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How long an idle control plane waits for more batches of successful results to share a commit.
+/// Agents send such batches at the same moment, so this only has to cover network delays.
+pub(crate) const ROUTINE_BATCH_WAIT: Duration = Duration::from_millis(300);

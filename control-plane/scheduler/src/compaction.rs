@@ -51,7 +51,7 @@ pub async fn run_once(
     process_id: ProcessId,
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
-    let mut tx = shared.store.begin().await?;
+    let mut tx = shared.store.begin_unsynced().await?;
     let lease = COMPACTION.acquire_lease(&mut tx, process_id).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(false) };

@@ -21,6 +21,7 @@ pub mod compaction;
 pub mod confirmations;
 pub mod correlator;
 mod fallback;
+mod idle;
 pub mod job_reports;
 pub mod keys;
 pub mod latency;

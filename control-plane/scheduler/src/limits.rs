@@ -109,3 +109,8 @@ pub(crate) const VACUUM_REMINDER_INTERVAL: Duration = Duration::from_hours(24);
 pub(crate) const VACUUM_RETRY_AFTER_ERROR: Duration = Duration::from_mins(10);
 /// How long readers may keep a vacuum from finishing before a warning is logged.
 pub(crate) const VACUUM_READER_GRACE_PERIOD: Duration = Duration::from_mins(1);
+
+/// How often the database is searched for work that ends idle mode.
+pub(crate) const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Idle mode ends this long before a deadline. It must exceed [`IDLE_CHECK_INTERVAL`].
+pub(crate) const IDLE_HORIZON: TimeDelta = TimeDelta::from_secs(3);

@@ -8,7 +8,7 @@ use hyperverge_control_store::{StoreError, presence};
 
 /// Records that this API process is currently running.
 pub async fn run_once(shared: &Shared, run_id: ProcessId) -> Result<(), StoreError> {
-    let mut tx = shared.store.begin().await?;
+    let mut tx = shared.store.begin_unsynced().await?;
     let now = tx.now().await?;
     presence::record_alive(&mut tx, Role::Api, run_id, now).await?;
     tx.commit().await

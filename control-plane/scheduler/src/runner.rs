@@ -3,10 +3,11 @@
 use crate::task::{Backlog, OnStop, Pause, Task, TaskContext, TaskError};
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::clock;
+use hyperverge_control_base::telemetry::error_chain;
+use hyperverge_control_services::fault_log::FaultLog;
 use hyperverge_control_store::{Store, StoreError, states};
 use std::time::Duration;
 use tokio::time::sleep;
-use tracing::error;
 
 /// Minimum time between two runs, regardless of how often the task is signalled.
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
@@ -39,6 +40,7 @@ impl Task {
     pub fn run(&'static self, context: TaskContext) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let mut worker = self.work.into_worker(&context);
+            let mut faults = FaultLog::new(self.name, "background task failed; will retry");
             let mut busy_time = Duration::ZERO;
             loop {
                 let started_at = clock::monotonic();
@@ -49,7 +51,7 @@ impl Task {
                 };
                 let Some(outcome) = outcome else { break };
 
-                let backlog = self.record_outcome(&context, outcome);
+                let backlog = self.record_outcome(&context, outcome, &mut faults);
                 let elapsed = started_at.elapsed();
                 let is_ingest_behind = self.yields_to_ingest(backlog)
                     && is_catching_up(&context.shared.store).await.unwrap_or(false);
@@ -69,18 +71,17 @@ impl Task {
         &self,
         context: &TaskContext,
         outcome: Result<Backlog, TaskError>,
+        faults: &mut FaultLog,
     ) -> Option<Backlog> {
         match &outcome {
             Ok(_) => {
+                faults.record_success();
                 let last_success = &context.shared.metrics.task_last_success_timestamp_seconds;
                 last_success
                     .with_label_values(&[self.name])
                     .set(clock::wall().as_millis() as f64 / 1_000.0);
             }
-            Err(error) => {
-                let cause = error.source().map(ToString::to_string);
-                error!(task = self.name, %error, cause, "background task failed; will retry");
-            }
+            Err(error) => faults.record_failure(&error_chain(&**error)),
         }
         outcome.ok()
     }
@@ -125,15 +126,18 @@ impl Task {
         if !delay.pause.is_zero() {
             sleep(delay.pause).await;
         }
-        match self.signal {
-            Some(signal) => {
-                tokio::time::timeout(delay.idle, signal(&context.shared.wake_signals).notified())
-                    .await
-                    .ok();
-                sleep(MIN_INTERVAL).await;
-            }
-            None => sleep(delay.idle + MIN_INTERVAL).await,
+        let idle_mode = &context.shared.idle;
+        // A task with a backlog continues at once, even in idle mode.
+        let idle_period = if delay.idle.is_zero() { Duration::ZERO } else { self.idle_period };
+        let Some(signal) = self.signal else {
+            return idle_mode.sleep(delay.idle + MIN_INTERVAL, idle_period).await;
+        };
+        tokio::select! {
+            biased;
+            () = idle_mode.wait_for_signal(signal(&context.shared.wake_signals)) => {}
+            () = idle_mode.sleep(delay.idle, idle_period) => {}
         }
+        sleep(MIN_INTERVAL).await;
     }
 }
 

@@ -30,6 +30,9 @@ pub struct Task {
     pub(crate) role: Option<Role>,
     pub(crate) is_enabled: fn(&TaskContext) -> bool,
     pub(crate) period: Duration,
+    /// The period in idle mode. Zero for a task with deadlines that `pending_work` doesn't see,
+    /// which then keeps its normal period.
+    pub(crate) idle_period: Duration,
     /// Selects the signal that triggers a run before the period has elapsed.
     pub(crate) signal: Option<fn(&WakeSignals) -> &Notify>,
     /// Duration of the lease, which is also how long failover takes after a crash. Zero if the task
@@ -59,7 +62,8 @@ impl Task {
         organisation_id: OrganisationId,
         process_id: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
-        leases::acquire(tx, organisation_id, self.name, process_id, self.lease).await
+        let duration = self.lease * 2 / 3..=self.lease;
+        leases::acquire_for_at_least(tx, organisation_id, self.name, process_id, duration).await
     }
 }
 

@@ -10,6 +10,8 @@ pub mod alerts;
 pub mod auth;
 pub mod backtest;
 pub mod evaluation;
+pub mod fault_log;
+pub mod idle;
 pub mod limits;
 pub mod metrics;
 pub mod notify;

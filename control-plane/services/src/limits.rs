@@ -131,5 +131,6 @@ pub const IDLE_AFTER: Duration = Duration::from_secs(5);
 /// How often an idle process runs the loops that show that it is alive. Must be well below
 /// `GATEWAY_TIMEOUT`.
 pub const IDLE_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
-/// How often an idle process runs its other loops.
-pub const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(30);
+/// How often an idle process runs its other loops. Must be well below the two minutes after which
+/// the watchdog and the Prometheus rules consider a task stalled.
+pub const IDLE_POLL_INTERVAL: Duration = Duration::from_secs(60);

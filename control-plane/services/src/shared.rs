@@ -3,6 +3,7 @@
 //! Only public pages are cached here. Replicas share nothing but the database, so all other data
 //! must be read from the store.
 
+use crate::idle::IdleMode;
 use crate::limits::{MAX_CONCURRENT_BACKTESTS, MAX_CONCURRENT_CHANNEL_TESTS};
 use crate::metrics::Metrics;
 use crate::spans::Exporter;
@@ -31,6 +32,7 @@ pub struct Shared {
     pub keys: Keys,
     pub metrics: Metrics,
     pub wake_signals: WakeSignals,
+    pub idle: IdleMode,
     pub status_pages: PageCache,
     /// The certificates that this process serves, starting with the console's.
     pub certificates: watch::Sender<Vec<CertificateStatus>>,
@@ -61,6 +63,7 @@ impl Shared {
             keys,
             metrics,
             wake_signals,
+            idle: IdleMode::default(),
             status_pages,
             certificates: watch::Sender::default(),
             span_exporter: OnceLock::new(),
@@ -87,6 +90,7 @@ impl Shared {
     pub fn set_settings(&self, settings: Settings) {
         let is_drill = self.settings().is_drill;
         self.settings.send_replace(Arc::new(Settings { is_drill, ..settings }));
+        self.idle.wake();
     }
 
     /// Replaces [`Self::certificates`], and updates their metrics.

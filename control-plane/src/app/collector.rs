@@ -5,22 +5,24 @@
 use crate::limits::SPAN_EXPORT_INTERVAL;
 use bytes::Bytes;
 use http::{Request, Response};
+use hyperverge_control_services::fault_log::FaultLog;
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_services::spans::{Exporter, export_timeout};
 use opentelemetry_http::{HttpClient, HttpError};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
+use std::sync::{Mutex, PoisonError};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info, warn};
+use tracing::{error, info};
 
 /// Starts the exporter if the environment configures one. An invalid variable isn't fatal, because
 /// the platform may have set it for every process.
 pub(super) fn start(shared: &Arc<Shared>) {
     let runtime = Handle::current();
-    let is_failing = AtomicBool::new(false);
-    let client = CollectorClient { shared: Arc::downgrade(shared), runtime, is_failing };
+    let message = "failed to export spans to the OpenTelemetry collector";
+    let faults = Mutex::new(FaultLog::new("spans", message));
+    let client = CollectorClient { shared: Arc::downgrade(shared), runtime, faults };
     match Exporter::from_environment(client, shared.instance_id) {
         Ok(Some(exporter)) => {
             shared.span_exporter.get_or_init(|| exporter);
@@ -69,7 +71,7 @@ struct CollectorClient {
     shared: Weak<Shared>,
     /// Runtime on which to send requests, because the SDK calls this client from its own thread.
     runtime: Handle,
-    is_failing: AtomicBool,
+    faults: Mutex<FaultLog>,
 }
 
 #[async_trait::async_trait]
@@ -77,18 +79,11 @@ impl HttpClient for CollectorClient {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         let shared = self.shared.upgrade().ok_or("the control plane is shutting down")?;
         let result = self.runtime.spawn(send(shared, request)).await?;
-        let error = match &result {
-            Ok(response) if response.status().is_success() => None,
-            Ok(response) => Some(format!("returned HTTP {}", response.status())),
-            Err(error) => Some(error.to_string()),
-        };
-
-        match (self.is_failing.swap(error.is_some(), Ordering::Relaxed), error) {
-            (false, Some(error)) => {
-                warn!(error, "failed to export spans to the OpenTelemetry collector")
-            }
-            (true, None) => info!("span export has recovered"),
-            _ => {}
+        let mut faults = self.faults.lock().unwrap_or_else(PoisonError::into_inner);
+        match &result {
+            Ok(response) if response.status().is_success() => faults.record_success(),
+            Ok(response) => faults.record_failure(&format!("returned HTTP {}", response.status())),
+            Err(error) => faults.record_failure(&error.to_string()),
         }
         result
     }

@@ -11,6 +11,7 @@ use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::incident::installation::Health;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::{format_elapsed, format_utc};
+use hyperverge_control_services::fault_log::FaultLog;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::backups::{self, BackupFile, BackupStatus};
 use hyperverge_control_store::incidents::installation::Component;
@@ -31,14 +32,11 @@ pub(crate) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let mut settings = shared.watch_settings();
     let work = async {
         let mut task = BackupTask::new(&shared);
+        let mut faults = FaultLog::new(NAME, "failed to update the backup status; will retry");
         loop {
-            let delay = task.run_once().await.unwrap_or_else(|error| {
-                warn!(
-                    error = error_chain(&error),
-                    "failed to update the backup status; will retry"
-                );
-                BACKUP_POLL_INTERVAL
-            });
+            let result = task.run_once().await;
+            faults.record(&result);
+            let delay = result.unwrap_or(BACKUP_POLL_INTERVAL);
             if tokio::time::timeout(delay.min(BACKUP_POLL_INTERVAL), settings.changed())
                 .await
                 .is_ok()

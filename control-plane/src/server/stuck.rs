@@ -6,6 +6,8 @@
 
 use crate::limits::{STUCK_CHECK_INTERVAL, STUCK_THRESHOLD};
 use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_services::limits::IDLE_POLL_INTERVAL;
+use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{Store, StoreError, leases};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -22,15 +24,15 @@ impl StuckDetector {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Checks `store` periodically until `stop` is cancelled.
-    pub async fn watch(&self, store: &Store, stop: CancellationToken) {
+    /// Checks the database periodically until `stop` is cancelled.
+    pub async fn watch(&self, shared: &Shared, stop: CancellationToken) {
         let mut failing_since = None;
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = tokio::time::sleep(STUCK_CHECK_INTERVAL) => {}
+                () = shared.idle.sleep(STUCK_CHECK_INTERVAL, IDLE_POLL_INTERVAL) => {}
             }
-            self.check(store, &mut failing_since, STUCK_THRESHOLD).await;
+            self.check(&shared.store, &mut failing_since, STUCK_THRESHOLD).await;
         }
     }
 

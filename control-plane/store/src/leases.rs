@@ -10,6 +10,7 @@ use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::ops::RangeInclusive;
 
 /// A lease acquired by this process, which may since have expired.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,21 +31,38 @@ pub async fn acquire(
     holder: ProcessId,
     duration: TimeDelta,
 ) -> Result<Option<Lease>, StoreError> {
+    acquire_for_at_least(tx, organisation_id, name, holder, duration..=duration).await
+}
+
+/// Like [`acquire`], but keeps the expiry of a lease whose remaining time is within `duration`.
+/// SQLite then writes nothing, because the row is unchanged.
+pub async fn acquire_for_at_least(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    name: &'static str,
+    holder: ProcessId,
+    duration: RangeInclusive<TimeDelta>,
+) -> Result<Option<Lease>, StoreError> {
     const SQL: &str = "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
         VALUES ($1, $2, $3, 1, $5)
         ON CONFLICT (organisation_id, name) DO UPDATE SET
             fence = CASE WHEN leases.holder = excluded.holder THEN leases.fence ELSE leases.fence + 1 END,
-            holder = excluded.holder, held_until = excluded.held_until
+            held_until = CASE WHEN leases.held_until BETWEEN $7 AND $5 THEN leases.held_until ELSE $5 END,
+            holder = excluded.holder
         WHERE leases.holder = excluded.holder OR leases.held_until <= $4 OR leases.held_until > $6
-        RETURNING fence";
+        RETURNING fence, held_until";
 
     let now = tx.now().await?;
-    let held_until = now + duration;
+    let held_until = now + *duration.end();
+    let renew_before = now + *duration.start();
     // A process that crashed while the clock was far ahead must not keep its lease.
     let implausible = held_until + crate::limits::MAX_POSTPONEMENT;
-    let values = params![organisation_id, name, holder, now, held_until, implausible];
+    let values = params![organisation_id, name, holder, now, held_until, implausible, renew_before];
     tx.fetch_optional_as(SQL, values, |row| {
-        Ok(Lease { organisation_id, name, holder, fencing_token: row.get("fence")?, held_until })
+        Ok(crate::from_row!(row => Lease {
+            get: fencing_token = "fence", held_until;
+            .. organisation_id, name, holder
+        }))
     })
     .await
 }

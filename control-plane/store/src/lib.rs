@@ -78,6 +78,7 @@ pub mod organisations;
 pub mod outage_tails;
 pub mod outboxes;
 pub mod pacing;
+pub mod pending_work;
 pub mod pipeline_health;
 pub mod presence;
 pub mod readiness;
@@ -307,10 +308,22 @@ impl Store {
     /// Starts a write transaction. SQLite allows only one writer at a time.
     #[track_caller]
     pub fn begin(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
+        self.begin_write(sqlite::BEGIN_SYNCED)
+    }
+
+    /// Like [`Self::begin`], but SQLite commits without waiting for the disk, so a power cut can
+    /// undo the transaction. Use it only for signs of life, such as leases and heartbeats.
+    #[track_caller]
+    pub fn begin_unsynced(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
+        self.begin_write(sqlite::BEGIN_UNSYNCED)
+    }
+
+    #[track_caller]
+    fn begin_write(&self, sqlite_sql: &'static str) -> BoxFuture<'_, Result<Tx, StoreError>> {
         let profile = profile::Profile::start(std::panic::Location::caller(), true);
         Box::pin(async move {
             let tx = match &self.backend {
-                Backend::Sqlite(database) => database.begin().await?,
+                Backend::Sqlite(database) => database.begin(sqlite_sql).await?,
                 Backend::Postgres(database) => database.begin().await?,
             };
             Ok(tx.with_profile(profile))

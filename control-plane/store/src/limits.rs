@@ -20,7 +20,7 @@ pub const MAX_LAG: TimeDelta = TimeDelta::from_hours(6);
 pub const POSTGRES_CREDENTIALS_RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a transaction waits for SQLite's write lock.
 pub const SQLITE_WRITE_LOCK_TIMEOUT: Duration = Duration::from_secs(30);
-/// Number of commits after which SQLite's WAL is checkpointed as soon as the database is idle.
+/// Number of synced changes after which SQLite's WAL is checkpointed as soon as the database is idle.
 pub const SQLITE_COMMITS_PER_CHECKPOINT: u64 = 32;
 /// Minimum time between two checkpoints of an idle SQLite database.
 pub const SQLITE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(20);

@@ -48,6 +48,8 @@ pub(super) struct Entry<C> {
     pub(super) is_slow: bool,
     /// Whether the last check failed.
     pub(super) is_failing: bool,
+    /// Number of checks that must still pass before a success is routine.
+    pub(super) checks_until_routine: u8,
     /// Start time of the check that determined `is_failing`.
     last_result_start_ms: i64,
     /// Index of the target host in the schedule's target list.
@@ -103,6 +105,7 @@ impl<C> Entry<C> {
             started_boot_ms: i64::MIN,
             is_slow: false,
             is_failing: false,
+            checks_until_routine: 1,
             last_result_start_ms: i64::MIN,
             target_index,
             was_inactive: true,
@@ -145,6 +148,7 @@ impl<C> Entry<C> {
     pub(super) fn inherit_status(mut self, old: &Self) -> Self {
         self.is_slow = old.is_slow;
         self.is_failing = old.is_failing;
+        self.checks_until_routine = old.checks_until_routine.max(1);
         self
     }
 

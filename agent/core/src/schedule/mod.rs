@@ -203,9 +203,33 @@ impl<C: Clone> Schedule<C> {
         })
     }
 
+    /// Returns `true` if nobody is waiting for the result, because it is one more success of a
+    /// healthy monitor with a long interval.
+    ///
+    /// Must be called before [`Self::handle_finished`].
+    pub fn is_routine(&self, ticket: Ticket, outcome: Outcome) -> bool {
+        let Some(running) = self.running_checks.get(&ticket) else { return false };
+        let Some(entry_index) = running.entry_index else { return false };
+        let entry = &self.entries[entry_index];
+        outcome == Outcome::Ok
+            && running.confirmation.is_none()
+            && entry.checks_until_routine == 0
+            && entry.assignment.interval_ms >= crate::limits::MIN_ROUTINE_INTERVAL_MS
+    }
+
     /// Records that a check has finished. Its result must already have been added to the next
     /// batch.
     pub fn handle_finished(&mut self, ticket: Ticket, outcome: Outcome, now: Now) {
+        if let Some(running) = self.running_checks.get(&ticket)
+            && let Some(entry_index) = running.entry_index
+        {
+            let remaining = &mut self.entries[entry_index].checks_until_routine;
+            *remaining = if outcome == Outcome::Ok && running.confirmation.is_none() {
+                remaining.saturating_sub(1)
+            } else {
+                crate::limits::CHECKS_BEFORE_ROUTINE
+            };
+        }
         self.finish(ticket, Some(is_success(outcome)), now);
     }
 

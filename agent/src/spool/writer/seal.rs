@@ -3,6 +3,9 @@
 //! Sealing a batch means numbering it, signing it, appending it to a segment and calling
 //! `fdatasync`. Several drafts share one sync.
 //!
+//! An empty live batch isn't synced. If a power cut loses it, its number still isn't reused, because
+//! live batches are only sealed after the control plane has said which number it expects.
+//!
 //! If a write fails, the segment is truncated and the slots are reported as missed. If truncation
 //! also fails, nothing more is sealed until a restart, because the file's contents are unknown and
 //! their sequence numbers must not be reused.
@@ -69,7 +72,12 @@ impl Writer {
         if written_batches.is_empty() {
             return report;
         }
-        if let Err(error) = self.sync() {
+        let is_expendable = |(entry, _, draft): &(SealedBatch, Bytes, DraftBatch)| {
+            entry.lane == Lane::Live && draft.rows.is_empty() && draft.missed_ranges.is_empty()
+        };
+        if !written_batches.iter().all(is_expendable)
+            && let Err(error) = self.sync()
+        {
             error!(%error, "cannot sync the result buffer to disk");
             for draft in self.roll_back(checkpoint, &mut written_batches) {
                 self.drop_draft(draft, &mut report);

@@ -6,9 +6,10 @@ use super::commit::{self, CommitOutcome};
 use super::lanes::LaneQueues;
 use super::reports::PendingReports;
 use super::{IngestRejection, IngestResult, PendingBatch};
-use crate::limits::MAX_INGEST_ATTEMPTS;
+use crate::limits::{MAX_INGEST_ATTEMPTS, ROUTINE_BATCH_WAIT};
 use hyperverge_control_base::clock;
 use hyperverge_control_services::evaluation::confirm::ConfirmationStats;
+use hyperverge_control_services::fault_log::FaultLog;
 use hyperverge_control_services::metrics::labels::{self, IngestOutcome, RetrySource};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_services::spans::StoredChecks;
@@ -18,7 +19,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
-use tracing::{error, warn};
 
 /// Delay before retrying a transaction after a conflict.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -28,6 +28,7 @@ pub(super) async fn run(
     mut queue: mpsc::Receiver<PendingBatch>,
     stop: CancellationToken,
 ) {
+    let mut faults = FaultLog::new("ingest", "failed to store check results");
     let mut pending_batches = LaneQueues::default();
     loop {
         if pending_batches.is_empty() {
@@ -48,13 +49,20 @@ pub(super) async fn run(
         }
 
         pending_batches.fill_from(&mut queue);
-        commit_group(&shared, pending_batches.next_group()).await;
+        if shared.idle.is_idle() {
+            let collect = pending_batches.collect_routine_batches(&mut queue);
+            tokio::time::timeout(ROUTINE_BATCH_WAIT, collect).await.ok();
+        }
+        if !pending_batches.is_routine() {
+            shared.idle.wake();
+        }
+        commit_group(&shared, pending_batches.next_group(), &mut faults).await;
     }
 }
 
 /// Stores several batches in one transaction and responds to each. On failure, falls back to
 /// committing the batches individually.
-async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
+async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>, faults: &mut FaultLog) {
     // Sort so that all replicas write rows in the same order, which makes deadlocks rare. The sort
     // is stable, so batches from the same agent queue stay in sequence.
     group.sort_by(|a, b| {
@@ -66,24 +74,21 @@ async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
         agent_ordering.then_with(|| key(a).cmp(&key(b)))
     });
 
-    let error = match commit_with_retry(shared, &group).await {
+    let result = commit_with_retry(shared, &group).await;
+    faults.record(&result);
+    let error = match result {
         Ok(results) => return send_responses(group, results),
         Err(error) => error,
     };
     if group.len() == 1 || matches!(error, CommitError::Begin(_)) {
-        log_commit_error(&error);
         return reject_all(group, &error);
     }
 
-    warn!(batches = group.len(), "failed to store result batches together; retrying individually");
     for pending_batch in group {
         let single_batch = [pending_batch];
         match commit_with_retry(shared, &single_batch).await {
             Ok(results) => send_responses(single_batch, results),
-            Err(error) => {
-                log_commit_error(&error);
-                reject_all(single_batch, &error);
-            }
+            Err(error) => reject_all(single_batch, &error),
         }
     }
 }
@@ -225,14 +230,4 @@ fn reject_all(group: impl IntoIterator<Item = PendingBatch>, error: &CommitError
         };
         let _send_result = pending_batch.response_tx.send(Err(rejection));
     }
-}
-
-fn log_commit_error(error: &CommitError) {
-    let mut causes = Vec::new();
-    let mut source = std::error::Error::source(error);
-    while let Some(cause) = source {
-        causes.push(cause.to_string());
-        source = cause.source();
-    }
-    error!(error = %error, causes = causes.join(": "), "failed to store check results");
 }

@@ -37,6 +37,30 @@ impl LaneQueues {
         }
     }
 
+    /// Returns `true` if the batches contain nothing but current, successful scheduled checks.
+    pub(super) fn is_routine(&self) -> bool {
+        self.backlog.is_empty()
+            && self.live.iter().all(|pending| {
+                let batch = &pending.verified_batch.batch;
+                batch.missed.is_empty()
+                    && batch
+                        .rows
+                        .iter()
+                        .all(|row| row.outcome() == Outcome::Ok && row.burst_id.is_empty())
+            })
+    }
+
+    /// Receives batches from `queue` until one of them isn't routine, or a group is full.
+    pub(super) async fn collect_routine_batches(
+        &mut self,
+        queue: &mut mpsc::Receiver<PendingBatch>,
+    ) {
+        while self.is_routine() && self.live.len() < MAX_GROUP_BATCHES {
+            let Some(batch) = queue.recv().await else { return };
+            self.push(batch);
+        }
+    }
+
     /// Removes and returns the next group to commit.
     ///
     /// Every group includes part of the backlog, so that the backlog drains under any load.

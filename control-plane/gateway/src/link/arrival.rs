@@ -124,6 +124,7 @@ async fn check_agent_status(
     let shared = &gateway.shared;
     let agent =
         agent_keys::authenticate(&shared.store, key).await?.map_err(CloseReason::Rejected)?;
+    shared.idle.wake();
     if !is_enrolling {
         let key_check =
             agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);

@@ -6,6 +6,7 @@
 
 use crate::limits::{
     DATABASE_UNREACHABLE_TIMEOUT, GATEWAY_POLL_INTERVAL, HEARTBEAT_DELAY_THRESHOLD,
+    IDLE_KEEP_ALIVE_INTERVAL,
 };
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Dialect, Store, leases};
@@ -52,13 +53,20 @@ impl DatabaseHealth {
     /// gateway.
     pub(super) async fn probe_loop(&self, store: &Store) {
         loop {
-            tokio::time::sleep(GATEWAY_POLL_INTERVAL).await;
-            let is_due =
-                self.has_replicas && self.time_since_write() > DATABASE_UNREACHABLE_TIMEOUT / 3;
+            self.wait_for_failover_check(GATEWAY_POLL_INTERVAL).await;
+            let is_due = self.time_since_write() > DATABASE_UNREACHABLE_TIMEOUT / 3;
             if is_due && leases::check_writable(store).await.is_ok() {
                 self.record_write();
             }
         }
+    }
+
+    /// Waits for `period`, or forever with SQLite, where agents have nowhere to fail over to.
+    pub(super) async fn wait_for_failover_check(&self, period: Duration) {
+        if !self.has_replicas {
+            return std::future::pending().await;
+        }
+        tokio::time::sleep(period).await;
     }
 
     fn time_since_write(&self) -> Duration {
@@ -66,7 +74,8 @@ impl DatabaseHealth {
     }
 
     pub(super) fn is_unreachable(&self) -> bool {
-        self.time_since_write() > DATABASE_UNREACHABLE_TIMEOUT
+        let idle_time = if self.has_replicas { Duration::ZERO } else { IDLE_KEEP_ALIVE_INTERVAL };
+        self.time_since_write() > DATABASE_UNREACHABLE_TIMEOUT + idle_time
     }
 
     /// Returns `true` if agents should fail over to another gateway. Always `false` with SQLite,

@@ -259,7 +259,7 @@ impl Gateway {
     /// Closes all sessions whenever the database is unreachable.
     async fn disconnect_on_database_loss(&self) {
         loop {
-            tokio::time::sleep(GATEWAY_POLL_INTERVAL / 2).await;
+            self.db_health.wait_for_failover_check(GATEWAY_POLL_INTERVAL / 2).await;
             let agents = self.db_health.should_fail_over().then(|| self.registry.agent_ids());
             let Some(agents) = agents.filter(|agents| !agents.is_empty()) else { continue };
             warn!(agents = agents.len(), "the database is unavailable; disconnecting agents");

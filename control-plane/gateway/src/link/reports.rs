@@ -6,23 +6,23 @@
 use super::endpoint::Gateway;
 use super::registry::{EvictionReason, PendingReport};
 use crate::limits::GATEWAY_POLL_INTERVAL;
-use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::AgentSessionId;
+use hyperverge_control_services::fault_log::FaultLog;
 use hyperverge_control_store::{Store, StoreError, agents, confirmations};
 use std::collections::BTreeSet;
 use tokio_util::sync::CancellationToken;
-use tracing::warn;
 
 /// Flushes reports until `stop` is cancelled, then flushes one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
-    let mut is_failing = false;
+    let mut faults = FaultLog::new("heartbeats", "failed to store agent heartbeats; will retry");
     loop {
         let is_final_flush =
             stop.run_until_cancelled(tokio::time::sleep(GATEWAY_POLL_INTERVAL)).await.is_none();
         let pending_reports = gateway.registry.take_reports();
-        match write_reports(&gateway.shared.store, &pending_reports).await {
+        let result = write_reports(&gateway.shared.store, &pending_reports).await;
+        faults.record(&result);
+        match result {
             Ok(current_sessions) => {
-                is_failing = false;
                 gateway.db_health.record_flush();
                 for superseded_report in pending_reports
                     .iter()
@@ -35,13 +35,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
                     );
                 }
             }
-            Err(error) => {
-                if !std::mem::replace(&mut is_failing, true) {
-                    let error = telemetry::error_chain(&error);
-                    warn!(error, "failed to store agent heartbeats; will retry");
-                }
-                gateway.registry.requeue_reports(pending_reports);
-            }
+            Err(_) => gateway.registry.requeue_reports(pending_reports),
         }
 
         if is_final_flush {
@@ -59,7 +53,7 @@ async fn write_reports(
         return Ok(BTreeSet::new());
     }
 
-    let mut tx = store.begin().await?;
+    let mut tx = store.begin_unsynced().await?;
     let now = tx.now().await?;
     let reports: Vec<_> = pending_reports.iter().map(session_report).collect();
     let current_sessions = agents::store_reports(&mut tx, &reports, now).await?;

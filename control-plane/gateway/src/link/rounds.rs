@@ -1,5 +1,5 @@
 //! The poll loop, which writes the gateway's heartbeat and loads updates for its sessions once per
-//! second.
+//! second, or less often in idle mode.
 //!
 //! A single transaction reads revocations, new assignments and on-demand requests for all sessions.
 //! Polling never waits for a lock on an agent. Signalling `wake.gateway` triggers an early poll.
@@ -7,11 +7,13 @@
 use super::endpoint::Gateway;
 use super::registry::EvictionReason;
 use crate::limits::{
-    GATEWAY_DOWNTIME_THRESHOLD, GATEWAY_POLL_INTERVAL, MAX_CONFIRMATION_ORDERS_PER_POLL,
+    GATEWAY_DOWNTIME_THRESHOLD, GATEWAY_POLL_INTERVAL, IDLE_KEEP_ALIVE_INTERVAL,
+    MAX_CONFIRMATION_ORDERS_PER_POLL,
 };
+use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
-use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
+use hyperverge_control_services::fault_log::FaultLog;
 use hyperverge_control_store::confirmations::{self, OpenOrder};
 use hyperverge_control_store::fallback::plans;
 use hyperverge_control_store::incidents::installation;
@@ -19,7 +21,6 @@ use hyperverge_control_store::{StoreError, agents, assignments, presence, record
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info};
 
 /// Minimum delay between polls for each connected session, since polls get more expensive with more
 /// sessions.
@@ -27,22 +28,12 @@ const POLL_DELAY_PER_SESSION: Duration = Duration::from_micros(400);
 
 /// Polls until `stop` is cancelled, then polls one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
-    let mut is_failing = false;
+    let mut faults = FaultLog::new("gateway", "the gateway cannot poll the database");
+    let idle = &gateway.shared.idle;
     let mut heartbeat = GatewayHeartbeat { run_id: clock::new_id(), last_written_at: None };
     loop {
         let is_final_poll = stop.is_cancelled();
-        let result = poll_once(gateway, &mut heartbeat).await;
-
-        // Log only the start and end of a database outage.
-        match (&result, is_failing) {
-            (Err(error), false) => {
-                let error = telemetry::error_chain(error);
-                error!(error, "the gateway cannot poll the database");
-            }
-            (Ok(()), true) => info!("the gateway has reconnected to the database"),
-            _ => {}
-        }
-        is_failing = result.is_err();
+        faults.record(&poll_once(gateway, &mut heartbeat).await);
         if is_final_poll {
             return;
         }
@@ -52,12 +43,12 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             POLL_DELAY_PER_SESSION.saturating_mul(session_count).min(GATEWAY_POLL_INTERVAL);
         let wakeup = async {
             tokio::time::sleep(min_delay).await;
-            gateway.shared.wake_signals.gateway.notified().await;
+            idle.wait_for_signal(&gateway.shared.wake_signals.gateway).await;
         };
         tokio::select! {
             () = stop.cancelled() => {}
             () = wakeup => {}
-            () = tokio::time::sleep(GATEWAY_POLL_INTERVAL) => {}
+            () = idle.sleep(GATEWAY_POLL_INTERVAL, IDLE_KEEP_ALIVE_INTERVAL) => {}
         }
     }
 }
@@ -92,7 +83,7 @@ async fn write_heartbeat(
     gateway: &Gateway,
     heartbeat: &mut GatewayHeartbeat,
 ) -> Result<(), StoreError> {
-    let mut tx = gateway.shared.store.begin().await?;
+    let mut tx = gateway.shared.store.begin_unsynced().await?;
     let now = tx.now().await?;
     let last_heartbeat =
         presence::record_alive(&mut tx, Role::Gateway, heartbeat.run_id, now).await?;
@@ -101,6 +92,9 @@ async fn write_heartbeat(
     {
         record::mark_all_outdated(&mut tx, offline_since, now).await?;
         installation::report_downtime(&mut tx, offline_since, now).await?;
+    }
+    if gateway.shared.idle.is_idle() {
+        presence::record_alive(&mut tx, Role::Api, gateway.shared.instance_id, now).await?;
     }
     if gateway.db_health.are_reports_delayed() {
         presence::record_heartbeat_delay(&mut tx).await?;

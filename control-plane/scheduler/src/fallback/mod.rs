@@ -55,7 +55,7 @@ impl Worker for FallbackPlanner {
         if organisation_ids.is_empty() {
             return Ok(Backlog::Empty);
         }
-        let mut tx = shared.store.begin().await?;
+        let mut tx = shared.store.begin_unsynced().await?;
         let lease = FALLBACK_PLANS.acquire_lease(&mut tx, shared.instance_id).await?;
         tx.commit().await?;
         if lease.is_none() {

@@ -32,7 +32,7 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
         let mut tx = shared.store.begin().await?;
         let lease = LATENCY.acquire_lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
-        let now = lease.held_until - LATENCY.lease;
+        let now = tx.now().await?;
         let due_series_ids =
             baselines::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
         tx.commit().await?;

@@ -46,7 +46,7 @@ pub async fn run_once(
     process_id: ProcessId,
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
-    let mut tx = shared.store.begin().await?;
+    let mut tx = shared.store.begin_unsynced().await?;
     let lease = LIVENESS.acquire_lease(&mut tx, process_id).await?;
     let organisation_ids = organisations::list_ids(&mut tx).await?;
     tx.commit().await?;

@@ -109,7 +109,7 @@ impl Planner {
     /// Plans pending changes for every organisation, if this process holds the lease. Returns the
     /// number of assignment updates signed for agents.
     pub async fn plan_pending(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
-        let mut tx = shared.store.begin().await?;
+        let mut tx = shared.store.begin_unsynced().await?;
         let lease = PLANNER.acquire_lease(&mut tx, self.process_id).await?;
         tx.commit().await?;
         let Some(lease) = lease else { return Ok(0) };

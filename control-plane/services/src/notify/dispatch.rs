@@ -9,12 +9,12 @@ use super::config::DecryptedChannel;
 use super::lease::{self, StallDetector};
 use super::outcomes::OutcomeRecorder;
 use super::sender::Senders;
+use crate::fault_log::FaultLog;
 use crate::limits;
 use crate::shared::Shared;
 use futures_util::FutureExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
 use hyperverge_control_core::notification::{DeliveryState, DeliveryUpdate, NextStep};
 use hyperverge_control_core::time::Timestamp;
@@ -113,10 +113,9 @@ impl Notifier {
     /// Attempts in progress then get a grace period to finish. Any that remain are returned to the
     /// queue or marked as having an unknown outcome.
     pub async fn run(mut self, cancel: CancellationToken) {
+        let mut faults = FaultLog::new("delivery", "cannot read the notification queue");
         while !cancel.is_cancelled() {
-            if let Err(error) = self.poll_outbox().await {
-                warn!(error = error_chain(&error), "cannot read the notification queue");
-            }
+            faults.record(&self.poll_outbox().await);
             self.wait_for_work(&cancel).await;
         }
         self.drain().await;
@@ -124,12 +123,13 @@ impl Notifier {
 
     /// Waits until a delivery may be ready to start.
     async fn wait_for_work(&mut self, cancel: &CancellationToken) {
-        let poll_timer = tokio::time::sleep(self.timings.poll_interval);
+        let shared = self.shared.clone();
+        let poll_timer = shared.idle.sleep(self.timings.poll_interval, limits::IDLE_POLL_INTERVAL);
         tokio::pin!(poll_timer);
         loop {
             tokio::select! {
                 () = cancel.cancelled() => return,
-                () = self.shared.wake_signals.delivery.notified() => return,
+                () = shared.idle.wait_for_signal(&shared.wake_signals.delivery) => return,
                 () = &mut poll_timer => return,
                 Some(finished) = self.running_attempts.join_next() => {
                     self.handle_finished(finished);
@@ -196,24 +196,18 @@ impl Notifier {
 
         self.has_due_deliveries = !due_channels.is_empty();
         self.paused_until.retain(|_, (until, _)| *until > monotonic_now);
-        let mut any_claim_failed = false;
+        let mut result = Ok(());
         for channel in due_channels {
             if self.running_attempts.len() >= limits::MAX_CONCURRENT_DELIVERIES {
                 break;
             }
             // Continue after an error, so that an unreadable row doesn't delay the other channels.
-            if let Err(error) = self.dispatch_channel(channel).await {
-                let error = error_chain(&error);
-                warn!(channel = %channel.1, error, "cannot load the channel's pending notifications");
-                any_claim_failed = true;
-            }
+            result = result.and(self.dispatch_channel(channel).await);
         }
 
         // Only update the last-success timestamp if all claims worked, because the watchdog relies
         // on it.
-        if any_claim_failed {
-            return Ok(());
-        }
+        result?;
         let finished_at = (clock::wall() - Timestamp::UNIX_EPOCH).to_std();
         let last_success = &self.shared.metrics.task_last_success_timestamp_seconds;
         last_success.with_label_values(&["delivery"]).set(finished_at.as_secs_f64());

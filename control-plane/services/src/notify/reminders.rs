@@ -3,6 +3,7 @@
 use super::config::DecryptedChannel;
 use super::http;
 use super::sender::{SendProgress, Senders};
+use crate::fault_log::FaultLog;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::AttemptResult;
@@ -26,15 +27,12 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 ///
 /// The first refresh is sent at startup, because alerts keep ageing while no process is running.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let mut faults = FaultLog::new("alertmanager", "cannot refresh Alertmanager alerts");
     let mut delay = Duration::ZERO;
     while stop.run_until_cancelled(tokio::time::sleep(delay)).await.is_some() {
-        delay = match refresh_expiring_alerts(&shared).await {
-            Ok(()) => REFRESH_INTERVAL,
-            Err(error) => {
-                warn!(%error, "cannot refresh Alertmanager alerts");
-                RETRY_DELAY
-            }
-        };
+        let result = refresh_expiring_alerts(&shared).await;
+        faults.record(&result);
+        delay = if result.is_ok() { REFRESH_INTERVAL } else { RETRY_DELAY };
     }
 }
 

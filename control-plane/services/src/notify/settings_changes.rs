@@ -1,11 +1,11 @@
 //! Marks channels as untested when the operator changes the settings that they were tested with.
 
+use crate::fault_log::FaultLog;
 use crate::shared::Shared;
 use hyperverge_control_store::{StoreError, readiness};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
-use tracing::warn;
 
 const RETRY_DELAY: Duration = Duration::from_secs(15);
 
@@ -13,9 +13,12 @@ const RETRY_DELAY: Duration = Duration::from_secs(15);
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let mut settings = shared.watch_settings();
     let work = async {
+        let message = "cannot record the settings for the readiness checklist; will retry";
+        let mut faults = FaultLog::new("settings", message);
         loop {
-            if let Err(error) = record(&shared).await {
-                warn!(%error, "cannot record the settings for the readiness checklist; will retry");
+            let result = record(&shared).await;
+            faults.record(&result);
+            if result.is_err() {
                 tokio::time::sleep(RETRY_DELAY).await;
             } else if settings.changed().await.is_err() {
                 return;

@@ -7,6 +7,7 @@
 use super::connect::Connector;
 use super::http;
 use super::sender::NotifyError;
+use crate::fault_log::FaultLog;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::Timestamp;
@@ -26,12 +27,16 @@ const PING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Pings the watchdog periodically until `stop` is cancelled.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let mut faults = FaultLog::new("watchdog", "watchdog ping was not delivered");
     let mut delay = STARTUP_DELAY;
     while stop.run_until_cancelled(tokio::time::sleep(delay)).await.is_some() {
         delay = match ping_if_healthy(&shared).await {
-            Ok(()) => PING_INTERVAL,
-            Err(why) => {
-                warn!(why, "watchdog ping was not delivered");
+            Ok(()) => {
+                faults.record_success();
+                PING_INTERVAL
+            }
+            Err(reason) => {
+                faults.record_failure(&reason);
                 RETRY_DELAY
             }
         };

@@ -92,7 +92,7 @@ mod tests {
 
         for number in 0..SQLITE_COMMITS_PER_CHECKPOINT {
             assert!(!is_checkpointed(), "copied after {number} commits");
-            let mut tx = database.begin().await.unwrap();
+            let mut tx = database.begin(super::super::BEGIN_SYNCED).await.unwrap();
             let insert = "INSERT INTO upkeep (name, position) VALUES ($1, 0)";
             tx.execute(insert, params![format!("{MARKER} {number}")]).await.unwrap();
             tx.commit().await.unwrap();

@@ -37,6 +37,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
+/// Each write transaction sets its own durability, because all of them share one connection.
+pub(super) const BEGIN_SYNCED: &str = "PRAGMA synchronous = FULL; BEGIN IMMEDIATE";
+pub(super) const BEGIN_UNSYNCED: &str = "PRAGMA synchronous = NORMAL; BEGIN IMMEDIATE";
+
 const MAX_READERS: u32 = 8;
 /// A 16 MiB page cache for the writer. A transaction that overflows the cache writes some pages
 /// twice.
@@ -63,6 +67,8 @@ pub(super) struct Transaction {
     conn: TxConnection<Sqlite>,
     // Declared after `conn` so that the write lock is released after the connection is dropped.
     write_guard: Option<(OwnedMutexGuard<()>, Arc<Checkpointer>)>,
+    is_synced: bool,
+    has_changed_rows: bool,
 }
 
 impl Database {
@@ -102,6 +108,7 @@ impl Database {
             vacuum::skip_for_new_file(&mut tx).await?;
         }
         tx.commit().await?;
+        database.writer.execute("PRAGMA wal_checkpoint(PASSIVE)").await?;
 
         verify_durability(&database.writer).await?;
         Ok(database)
@@ -134,15 +141,22 @@ impl Database {
         guard.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))
     }
 
-    pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
+    pub(super) async fn begin(&self, sql: &'static str) -> Result<Tx, StoreError> {
         let guard = self.acquire_write_lock().await?;
-        let conn = TxConnection::new(self.writer.acquire().await?).begin("BEGIN IMMEDIATE").await?;
-        Ok(self.wrap(Transaction { conn, write_guard: Some((guard, self.checkpointer.clone())) }))
+        let conn = TxConnection::new(self.writer.acquire().await?).begin(sql).await?;
+        let write_guard = Some((guard, self.checkpointer.clone()));
+        let is_synced = sql == BEGIN_SYNCED;
+        Ok(self.wrap(Transaction { conn, write_guard, is_synced, has_changed_rows: false }))
     }
 
     pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
         let conn = TxConnection::new(self.readers.acquire().await?).begin("BEGIN").await?;
-        Ok(self.wrap(Transaction { conn, write_guard: None }))
+        Ok(self.wrap(Transaction {
+            conn,
+            write_guard: None,
+            is_synced: false,
+            has_changed_rows: false,
+        }))
     }
 
     fn wrap(&self, transaction: Transaction) -> Tx {
@@ -196,14 +210,19 @@ impl Transaction {
         self.conn.commit().await?;
         if let Some((guard, checkpointer)) = self.write_guard {
             drop(guard);
-            checkpointer.on_commit();
+            // Signs of life keep changing the same few pages, so they don't hasten a checkpoint.
+            if self.is_synced && self.has_changed_rows {
+                checkpointer.on_commit();
+            }
         }
         Ok(())
     }
 
     async fn run(&mut self, query: Query<'_, Sqlite, SqliteArguments>) -> Result<u64, StoreError> {
         let outcome = self.conn.connection().execute(query).await;
-        Ok(self.conn.record_result(outcome, is_usable_after)?.rows_affected())
+        let rows = self.conn.record_result(outcome, is_usable_after)?.rows_affected();
+        self.has_changed_rows |= rows > 0;
+        Ok(rows)
     }
 }
 

@@ -34,6 +34,6 @@ async fn watchdog_is_not_pinged_without_scheduler() {
     }
     let mut server = serve(&installation, &watchdog, "api,notifier");
     let log_line = server.wait_for_log("watchdog ping was not delivered");
-    assert_eq!(log_line["why"], "no scheduler is evaluating monitors");
+    assert_eq!(log_line["error"], "no scheduler is evaluating monitors");
     assert!(watchdog.received().is_empty());
 }

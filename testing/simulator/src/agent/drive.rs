@@ -21,7 +21,7 @@ use std::sync::Arc;
 mod result_row;
 
 /// How often the clock offset is saved to disk.
-const PERSIST_INTERVAL_MS: i64 = 30_000;
+const PERSIST_INTERVAL_MS: i64 = 900_000;
 /// How long an assignment set stays valid.
 const ASSIGNMENTS_LIFETIME_MS: i64 = 24 * 3_600_000;
 
@@ -67,7 +67,12 @@ impl Agent {
                 host.clocks(),
             );
             let length = prost::Message::encoded_len(&row);
-            process.batcher.handle_row(row, length, check.uses_boot_clock, clocks.boot_ms);
+            let is_undated = check.uses_boot_clock;
+            if process.schedule.is_routine(ticket, response.outcome) {
+                process.batcher.handle_routine_row(row, length, is_undated, clocks.boot_ms);
+            } else {
+                process.batcher.handle_row(row, length, is_undated, clocks.boot_ms);
+            }
             if process.schedule.is_urgent(ticket, response.outcome) {
                 process.batcher.mark_urgent(clocks.boot_ms);
             }
@@ -216,7 +221,7 @@ impl Process {
 
         let mut requeued_ranges: Vec<MissedRange> = Vec::new();
         let mut dropped_batch = false;
-        for mut draft in self.batcher.take(complete_through, clocks.boot_ms) {
+        for mut draft in self.batcher.take(complete_through, clocks) {
             // As in the real spool, don't claim that results are complete once a batch has been
             // dropped.
             if dropped_batch {

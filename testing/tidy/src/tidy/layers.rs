@@ -14,7 +14,7 @@ type Layers = &'static [&'static [&'static str]];
 
 const SERVICES_LAYERS: Layers = &[
     &["limits", "theme"],
-    &["alerts", "backtest", "metrics", "objectives", "spans", "status"],
+    &["alerts", "backtest", "fault_log", "idle", "metrics", "objectives", "spans", "status"],
     &["reports", "shared"],
     &["evaluation"],
     &["notify"],

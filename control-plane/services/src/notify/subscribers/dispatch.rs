@@ -4,6 +4,7 @@
 //! subscribers from starving other pages, and failing subscribers have a separate queue.
 
 use super::{compose_message, deliver};
+use crate::fault_log::FaultLog;
 use crate::limits::{
     SUBSCRIBER_EMAIL_CONCURRENCY, SUBSCRIBER_POLL_INTERVAL, SUBSCRIBER_RETRY_CONCURRENCY,
     SUBSCRIBER_SEND_TIMEOUT, SUBSCRIBER_WEBHOOK_CONCURRENCY,
@@ -11,7 +12,6 @@ use crate::limits::{
 use crate::notify::sender::{NotifyError, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::status_page::{DeliveryLimits, PageKey, SubscriberKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::status_subscribers::{self, Queue};
@@ -20,7 +20,6 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
-use tracing::warn;
 
 /// An error that prevented delivery attempts from starting.
 #[derive(Debug, thiserror::Error)]
@@ -56,17 +55,16 @@ struct Dispatcher<'a> {
 
 impl Dispatcher<'_> {
     async fn run(mut self, wakeup: &Notify) {
+        let mut faults =
+            FaultLog::new("subscribers", "cannot notify status page subscribers; will retry");
         loop {
             while self.attempts.try_join_next().is_some() {}
             self.running_attempts.retain(|(attempt, _)| !attempt.is_finished());
-            if let Err(error) = self.start_due_deliveries().await {
-                let error = error_chain(&error);
-                warn!(error, "cannot notify status page subscribers; will retry");
-            }
+            faults.record(&self.start_due_deliveries().await);
             tokio::select! {
                 Some(_) = self.attempts.join_next() => {}
                 () = wakeup.notified() => {}
-                () = tokio::time::sleep(SUBSCRIBER_POLL_INTERVAL) => {}
+                () = self.shared.idle.sleep(SUBSCRIBER_POLL_INTERVAL, crate::limits::IDLE_POLL_INTERVAL) => {}
             }
         }
     }
