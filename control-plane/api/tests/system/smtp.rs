@@ -105,6 +105,9 @@ async fn each_organisations_server_has_its_own_report_budget() {
         let schedule = json!({ "name": "daily", "every": "day",
             "to": ["a@example.com", "b@example.com"] });
         for tenant in &tenants {
+            let job =
+                json!({ "name": "job", "kind": "heartbeat", "target": "db", "interval": "1h" });
+            tenant.post("monitors", job).await;
             tenant.post("report-schedules", schedule.clone()).await;
         }
         let mut tx = app.shared.store.begin().await.unwrap();

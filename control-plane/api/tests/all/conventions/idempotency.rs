@@ -120,6 +120,7 @@ async fn failed_request_frees_its_key() {
 async fn key_cannot_be_reused_for_another_path() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;
+        create_dependencies(&client).await;
         for (name, status) in [("first", 200), ("second", 422)] {
             let schedule = json!({ "name": name, "to": ["ops@acme.test"] });
             let path = client.create("/report-schedules", &schedule).await;
