@@ -111,7 +111,14 @@ async fn plan_changes(
     let mut open_incidents =
         incidents::load_open_by_category(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
-    let is_relevant = |id, certificate: &Certificate, seen_at| {
+    let warning_states = certificates::load_warnings(tx, organisation_id, ids.clone()).await?;
+    let is_relevant = |id: MonitorId, certificate: &Certificate, seen_at| {
+        if let Some((_, incident)) = open_incidents.get(&id.to_string())
+            && let Some(warning_state) = warning_states.get(&id)
+            && certificate.misses_warning(incident, *warning_state)
+        {
+            return false;
+        }
         verdicts
             .get(&id)
             .is_none_or(|state| !certificate.may_be_replaced(seen_at, state.since, now))
@@ -125,8 +132,7 @@ async fn plan_changes(
         states::load_monitors(tx, organisation_id, &Vec::from_iter(warned_ids)).await?;
 
     let mut changes = Vec::new();
-    for (monitor_id, warning_state) in certificates::load_warnings(tx, organisation_id, ids).await?
-    {
+    for (monitor_id, warning_state) in warning_states {
         let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
             changes.push(MonitorChange { monitor_id, warning_state: None, incident: None });
             continue;

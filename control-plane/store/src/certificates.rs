@@ -25,7 +25,7 @@ pub async fn track_expiring(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let expiring_results = results.iter().filter(|row| {
-        earliest_certificate(row.certificate_expires_s, row.details.as_deref())
+        earliest_certificate(row.outcome, row.certificate_expires_s, row.details.as_deref())
             .is_some_and(|certificate| certificate.expires_at <= now + TRACKING_WINDOW)
     });
     let ids: BTreeSet<MonitorId> = expiring_results.map(|row| row.monitor_id).collect();
@@ -111,16 +111,15 @@ pub async fn load_observed_certificates(
     let until = results::max_due_time(tx).await?;
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids, until]).await? {
         let details = row.get::<Option<Vec<u8>>>("details")?;
+        let outcome = row.get("outcome")?;
         let certificate =
-            earliest_certificate(row.get("certificate_expires_s")?, details.as_deref());
+            earliest_certificate(outcome, row.get("certificate_expires_s")?, details.as_deref());
         if let Some(certificate) = &certificate
             && !is_relevant(row.get("monitor_id")?, certificate, row.get("due_at")?)
         {
             continue;
         }
-        if certificate.is_some()
-            || matches!(decode_outcome(row.get("outcome")?), Outcome::Ok | Outcome::Degraded)
-        {
+        if certificate.is_some() || has_passed(outcome) {
             let regions = certificates_by_monitor.entry(row.get("monitor_id")?).or_default();
             let earliest_expiring = regions.entry(row.get("region")?).or_default();
             *earliest_expiring = earliest_expiring.take().into_iter().chain(certificate).min();
@@ -129,8 +128,13 @@ pub async fn load_observed_certificates(
     Ok(certificates_by_monitor)
 }
 
+fn has_passed(outcome: i64) -> bool {
+    matches!(decode_outcome(outcome), Outcome::Ok | Outcome::Degraded)
+}
+
 /// Returns the first certificate to expire among those that a check needed.
 fn earliest_certificate(
+    outcome: i64,
     leaf_expires_s: Option<i64>,
     details: Option<&[u8]>,
 ) -> Option<Certificate> {
@@ -140,10 +144,17 @@ fn earliest_certificate(
     let is_intermediate = (1..leaf_expires_s).contains(&tls.chain_expires_s);
     let expires_s = if is_intermediate { tls.chain_expires_s } else { leaf_expires_s };
     let lifetime = TimeDelta::from_millis(tls.lifetime_s.saturating_mul(1_000));
+    let to_time = |secs: i64| Timestamp::from_millis(secs.saturating_mul(1_000));
     Some(Certificate {
-        expires_at: Timestamp::from_millis(expires_s.saturating_mul(1_000)),
+        expires_at: to_time(expires_s),
         lifetime: lifetime.is_positive().then_some(lifetime),
         is_intermediate,
         host: tls.host,
+        other_hosts: tls
+            .other_hosts
+            .into_iter()
+            .map(|(host, secs)| (host, to_time(secs)))
+            .collect(),
+        has_check_failed: !has_passed(outcome),
     })
 }

@@ -80,7 +80,8 @@ pub async fn list_certificates(
     Ok(expiries)
 }
 
-/// Returns the latest TLS handshake in each region that checks the monitors.
+/// Returns the latest TLS handshake in each region that checks the monitors, and that of the latest
+/// passing check, because a failed check may not reach every host.
 async fn load_handshakes(
     tx: &mut Tx,
     organisation: OrganisationId,
@@ -95,24 +96,35 @@ async fn load_handshakes(
         id: MonitorId,
     }
 
-    let sql = latest_checks_sql!(
-        tx,
-        "c.due_us",
-        bytes["c.details"],
-        uuids["s.monitor_id"],
-        "series s CROSS JOIN monitors m",
-        "+revision >= m.target_revision AND certificate_expires_s IS NOT NULL",
-        "s.organisation_id = $1 AND m.organisation_id = $1 AND m.id = s.monitor_id
-            AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
-                AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
-                AND a.ended_at IS NULL)"
-    );
-    let values = params![organisation, max_due_time(tx).await?];
-    let rows: Vec<CheckRow> = fetch_bulk_by_monitor(tx, sql, values, ids).await?;
+    macro_rules! select {
+        ($filter:literal) => {
+            latest_checks_sql!(
+                tx,
+                "c.due_us",
+                bytes["c.details"],
+                uuids["s.monitor_id"],
+                "series s CROSS JOIN monitors m",
+                $filter,
+                "s.organisation_id = $1 AND m.organisation_id = $1 AND m.id = s.monitor_id
+                    AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
+                        AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id
+                        AND a.ended_at IS NULL)"
+            )
+        };
+    }
+
+    let latest = select!("+revision >= m.target_revision AND certificate_expires_s IS NOT NULL");
+    // Outcomes 1 and 2 are `ok` and `degraded`.
+    let latest_passed = select!("+revision >= m.target_revision AND +outcome IN (1, 2)");
+    let until = max_due_time(tx).await?;
 
     let mut handshakes: BTreeMap<MonitorId, Vec<TlsFacts>> = BTreeMap::new();
-    for CheckRow { details, id, .. } in rows {
-        handshakes.entry(id).or_default().extend(decode_details(details).tls);
+    for sql in [latest, latest_passed] {
+        let values = params![organisation, until];
+        let rows: Vec<CheckRow> = fetch_bulk_by_monitor(tx, sql, values, ids.clone()).await?;
+        for CheckRow { details, id, .. } in rows {
+            handshakes.entry(id).or_default().extend(decode_details(details).tls);
+        }
     }
     Ok(handshakes)
 }

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from ipaddress import ip_address
+from threading import Event
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -30,6 +31,8 @@ SLOW_REGION = "us-east"
 SLOW_RESPONSE_SECONDS = 0.4
 SLO_TARGET = 99
 CERTIFICATE_AGE_DAYS = 80
+# Five checks in each of two regions.
+OUTAGE_CHECKS = 10
 
 
 class ConsoleFigures(ShellCase):
@@ -41,10 +44,12 @@ class ConsoleFigures(ShellCase):
 
     def serve_https(self, days: int, redirect_to: str = "") -> str:
         """Starts a server whose certificate expires in `days`, and returns its `host:port`."""
+        is_down = self.https_outage.is_set
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                self.send_response(302 if redirect_to else 200)
+                status = 302 if redirect_to else 200
+                self.send_response(503 if is_down() else status)
                 self.send_header("Location", f"https://{redirect_to}/")
                 self.send_header("Content-Length", "0")
                 self.end_headers()
@@ -66,6 +71,7 @@ class ConsoleFigures(ShellCase):
 
     def create_certificate_monitors(self) -> dict[int, str]:
         """Returns the hosts, keyed by the days until their certificates expire."""
+        self.https_outage = Event()
         hosts = {days: self.serve_https(days) for days in (5, 12, 100)}
         hosts[200] = self.serve_https(200, redirect_to=hosts[12])
         timing = {"interval": "3s", "timeout": "3s"}
@@ -144,6 +150,32 @@ class ConsoleFigures(ShellCase):
             )
             self.assertAlmostEqual(budget["allowed_seconds"], allowed, delta=1)
 
+    def check_outage_is_not_a_renewal(self, hosts: dict[int, str]) -> None:
+        """During the outage, checks only reach the hosts whose certificates expire last."""
+
+        def list_warnings() -> list[Any]:
+            incidents = self.api.items("incidents", subject="monitor")
+            warnings = [item for item in incidents if item["cause"] == "certificate_days"]
+            return [item for item in warnings if item["subject"]["name"] == "checkout"]
+
+        def has_lasted() -> bool:
+            results = self.api.call("GET", "monitors/checkout/results?limit=100")["items"]
+            failures = [item for item in results if item["outcome"] == "fail"]
+            return len({(item["region"], item["slot"]) for item in failures}) >= OUTAGE_CHECKS
+
+        self.https_outage.set()
+        wait_for("the outage to outlast the warning's three checks", has_lasted)
+        expiring = self.api.items("expirations", within="30d")
+        self.assertEqual([item["host"] for item in expiring], [hosts[5], hosts[12]])
+        self.assertEqual([item["resolved_at"] for item in list_warnings()], [None])
+
+        self.https_outage.clear()
+        only_home = {"flow": {"steps": [{"name": "home", "path": "/"}]}}
+        self.api.call("PATCH", "monitors/checkout", only_home)
+        wait_for("the end of the warning", lambda: list_warnings()[0]["resolved_at"])
+        [warning] = list_warnings()
+        self.assertIn(f"no longer connects to {hosts[5]}", warning["summary"])
+
     def test_screens_show_the_true_figures(self) -> None:
         self.start_with_cli()
         browser = Browser(self, "figures.mjs")
@@ -185,3 +217,4 @@ class ConsoleFigures(ShellCase):
                 "oldIncident": self.old_incident,
             }
         )
+        self.check_outage_is_not_a_renewal(hosts)

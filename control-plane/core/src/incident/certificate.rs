@@ -35,6 +35,10 @@ pub struct Certificate {
     pub is_intermediate: bool,
     /// The host that presented the certificate, or an empty string if the agent didn't report it.
     pub host: String,
+    /// When the certificates of the other hosts that the check connected to expire.
+    pub other_hosts: BTreeMap<String, Timestamp>,
+    /// Whether the check failed, in which case it may not have reached all of the monitor's hosts.
+    pub has_check_failed: bool,
 }
 
 /// Returns the host in a monitor's target, with any unusual port.
@@ -130,6 +134,19 @@ impl Certificate {
         self.expires_at <= now && seen_at < verdict_since.max(self.expires_at)
     }
 
+    /// Returns `true` if the check failed before it reached the certificate that `incident` warns
+    /// about, and so says nothing about a renewal.
+    pub fn misses_warning(&self, incident: &OpenIncident, warning_state: WarningState) -> bool {
+        self.has_check_failed
+            && self.expires_at > warning_state.expires_at
+            && self.expiry_on(&incident.details.certificate_host).is_none()
+    }
+
+    /// Returns when the certificate of `host` expires, or `None` if the check didn't connect to it.
+    fn expiry_on(&self, host: &str) -> Option<Timestamp> {
+        if self.host == host { Some(self.expires_at) } else { self.other_hosts.get(host).copied() }
+    }
+
     /// Returns how many warnings should have been raised by `now`.
     fn warnings_due(&self, now: Timestamp) -> i64 {
         let first_threshold =
@@ -165,15 +182,11 @@ pub fn plan(input: &Input<'_>, now: Timestamp) -> Plan {
 
 fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Option<WarningState>) {
     let Input { spec, warning_state, open_incident, .. } = *input;
-    let resolution_for = |reason: &str| Resolution {
-        severity: severity(Verdict::Degraded, Scope::Global, &spec.labels),
-        ..Resolution::for_warning(format!("{}: {reason}", spec.name), reason)
-    };
     let unchanged = (Condition::Unchanged, Some(warning_state));
 
     let earliest = input.certificates.values().flatten().min();
     if !input.is_enabled || !is_applicable(spec, earliest, now) {
-        let resolution = resolution_for("certificate expiry warnings were turned off");
+        let resolution = resolution_for(spec, "certificate expiry warnings were turned off");
         return (
             resolution.resolve_without_recovery(IncidentCloseReason::RuleDisabled),
             spec.enabled.then(WarningState::default),
@@ -184,7 +197,7 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
     }
     let Some(earliest) = earliest else {
         return (
-            resolution_for("the monitor no longer uses TLS")
+            resolution_for(spec, "the monitor no longer uses TLS")
                 .resolve_without_recovery(IncidentCloseReason::SubjectChanged),
             None,
         );
@@ -206,26 +219,50 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
 
     let next_state = (due_warnings.expires_at - now <= TRACKING_WINDOW).then(WarningState::default);
     let Some(incident) = open_incident else { return (Condition::Unchanged, next_state) };
-    // At this point, every region with a result sees a renewed certificate.
+    match resolve_warning(input, incident, earliest, now) {
+        Some(condition) => (condition, next_state),
+        None => unchanged,
+    }
+}
+
+/// Resolves a warning once no region with a result sees the expiring certificate. Returns `None`
+/// while waiting for the regions that reported the certificate.
+fn resolve_warning(
+    input: &Input<'_>,
+    incident: &OpenIncident,
+    earliest: &Certificate,
+    now: Timestamp,
+) -> Option<Condition> {
     let renewed_regions = region_views(input, |_| false, "", now);
     let failed_regions = FailedRegion::filter_by_state(&incident.regions, &[RegionState::Degraded]);
-    match Proof::from_regions(&failed_regions, &renewed_regions) {
-        None if failed_regions.iter().any(|failure| input.voters.contains(&failure.region)) => {
-            unchanged
+    let proof = Proof::from_regions(&failed_regions, &renewed_regions);
+    if proof.is_none() {
+        if failed_regions.iter().any(|failure| input.voters.contains(&failure.region)) {
+            return None;
         }
-        None => {
-            let reason = "the regions that reported the expiring certificate were removed";
-            (
-                resolution_for(reason)
-                    .resolve_without_recovery(IncidentCloseReason::RegionsRemoved),
-                next_state,
-            )
-        }
-        proof => {
-            let expiry_date = format_utc(due_warnings.expires_at);
-            let reason = format!("certificate renewed, valid until {expiry_date}");
-            (resolution_for(&reason).resolve_if_recovered(proof), next_state)
-        }
+        let reason = "the regions that reported the expiring certificate were removed";
+        let resolution = resolution_for(input.spec, reason);
+        return Some(resolution.resolve_without_recovery(IncidentCloseReason::RegionsRemoved));
+    }
+
+    let host = &incident.details.certificate_host;
+    let expires_at =
+        input.certificates.values().flatten().filter_map(|cert| cert.expiry_on(host)).min();
+    if expires_at.is_none() && !host.is_empty() && !earliest.host.is_empty() {
+        let reason = format!("the monitor no longer connects to {}", sanitise_line(host));
+        let resolution = resolution_for(input.spec, &reason);
+        return Some(resolution.resolve_without_recovery(IncidentCloseReason::SubjectChanged));
+    }
+
+    let expiry_date = format_utc(expires_at.unwrap_or(earliest.expires_at));
+    let reason = format!("certificate renewed, valid until {expiry_date}");
+    Some(resolution_for(input.spec, &reason).resolve_if_recovered(proof))
+}
+
+fn resolution_for(spec: &MonitorSpec, reason: &str) -> Resolution {
+    Resolution {
+        severity: severity(Verdict::Degraded, Scope::Global, &spec.labels),
+        ..Resolution::for_warning(format!("{}: {reason}", spec.name), reason)
     }
 }
 
@@ -257,7 +294,11 @@ fn expiry_warning(input: &Input<'_>, certificate: &Certificate, now: Timestamp) 
         scope,
         severity: severity(Verdict::Degraded, scope, &input.spec.labels),
         regions,
-        details: Details { stage: certificate.warnings_due(now), ..Details::default() },
+        details: Details {
+            stage: certificate.warnings_due(now),
+            certificate_host: certificate.host.clone(),
+            ..Details::default()
+        },
         notify: NotifyPolicy::IfNewOrWorse { delay: input.group_wait },
         ..Failure::warning(&Reason::CertificateDays.as_str(), summary, now, reason)
     }

@@ -84,6 +84,9 @@ pub struct Details {
     /// The delivery error of a failing channel.
     #[serde(skip_serializing_if = "is_default")]
     pub delivery_error: Option<String>,
+    /// The host whose certificate an expiry warning is about. Empty if the agent didn't report it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub certificate_host: String,
 }
 
 /// The facts from the verdict history that decide whether a past outage alerts.

@@ -6,6 +6,7 @@
 use super::{Detector, DetectorConfig, Sample, Slowdown};
 use crate::results::NewResult;
 use crate::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
+use hyperverge_protocol::wire::Outcome;
 
 /// Time between baseline updates while response times are normal. This is short enough to read the
 /// results before they are compacted.
@@ -58,7 +59,7 @@ impl Baseline {
         }
 
         if let Some(expires_s) = row.certificate_expires_s
-            && self.certificate.is_none_or(|current| current.expires_s != expires_s)
+            && is_new_certificate(row, self.certificate.map(|current| current.expires_s))
         {
             self.certificate = Some(ObservedCertificate { expires_s, since: row.due.to_millis() });
         }
@@ -98,5 +99,18 @@ impl Baseline {
 pub fn is_unusual(row: &NewResult, limit: Option<Micros>, expires_s: Option<i64>) -> bool {
     let is_slow = limit.is_some_and(|limit| super::duration(row) > limit)
         && Sample::from_result(row).is_some();
-    is_slow || (row.certificate_expires_s.is_some() && row.certificate_expires_s != expires_s)
+    is_slow || is_new_certificate(row, expires_s)
+}
+
+/// Returns `true` if a check's certificate replaces the one that expires at `current_s`.
+///
+/// A failed check may have stopped before the redirect or flow step whose certificate expires first,
+/// so it can't postpone an expiry that is still ahead.
+fn is_new_certificate(row: &NewResult, current_s: Option<i64>) -> bool {
+    let Some(seen_s) = row.certificate_expires_s else { return false };
+    let Some(current_s) = current_s else { return true };
+    if row.outcome == Outcome::Fail as i64 && row.due.to_millis().as_secs() < current_s {
+        return seen_s < current_s;
+    }
+    seen_s != current_s
 }
