@@ -16,7 +16,8 @@ use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::{params, status_pages};
 use hyperverge_test_fixtures::app::{TestApp, TestResponse};
 use hyperverge_test_fixtures::seed::{
-    insert_dead_letter, insert_enrolled_agent, insert_incident_group, insert_open_incident,
+    backdate_monitors, insert_dead_letter, insert_enrolled_agent, insert_incident_group,
+    insert_open_incident,
 };
 use serde_json::{Value, json};
 
@@ -87,6 +88,7 @@ impl TenancyFixture {
             body["name"] = json!(CHANNEL_NAME);
             app.post("/api/v1/channels", &admin, body).await.assert_status(201);
         }
+        backdate_monitors(&app).await;
 
         let admin = app.create_member_token(organisation, Role::Admin).await;
         let page = json!({ "name": STATUS_PAGE_NAME, "title": "Acme" });

@@ -6,6 +6,7 @@ import os
 import signal
 import ssl
 from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from harness.addresses import free_address
@@ -136,6 +137,14 @@ class ConsoleOutcomes(ShellCase):
         self.assertEqual(self.api.call("GET", "report-schedules/acme")["state"]["mails"], [])
 
         self.api.create("report-schedules", {"name": "all", "to": ["ops@example.com"]})
+        too_new = self.shell("! hyperverge report-schedules send all")
+        self.assertIn("created after its period ended", too_new.stderr)
+
+        # A correction gives the monitor a row in last month's report.
+        self.create_monitor("late", enabled=False)
+        last_month = datetime.now(UTC).replace(day=1) - timedelta(days=2)
+        period = f"--from {last_month:%F}T10:00Z --to {last_month:%F}T11:00Z"
+        self.shell(f"hyperverge corrections add-outage Unrecorded --monitor late {period}")
         self.assertIn("(sent ", self.shell("hyperverge report-schedules send all").stdout)
         emails = self.installation.mailbox.emails
         self.assertEqual([email["to"] for email in emails], ["ops@example.com"])

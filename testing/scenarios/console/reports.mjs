@@ -3,18 +3,18 @@
 import assert from "node:assert/strict";
 import { json, text } from "node:stream/consumers";
 import {
-  BASE,
-  WAIT_OPTIONS,
-  finishTest,
   auditBothViewports,
-  signInAsOwner,
+  BASE,
+  finishTest,
   inviteAndSignIn,
+  signInAsOwner,
+  WAIT_OPTIONS,
 } from "./browser.mjs";
 import { clickAndConfirm } from "./steps.mjs";
 
 const CORRECTION_REASON = "Orders <i>failed</i>";
 const isoDateInDays = (days) => new Date(Date.now() + days * 86_400_000).toISOString().slice(0, 10);
-const OUTAGE_DATE = isoDateInDays(-2);
+const OUTAGE_DATE = isoDateInDays(-1);
 
 const page = await signInAsOwner({ timezoneId: "Asia/Kolkata" });
 const viewerPage = await inviteAndSignIn(page, "viewer");
@@ -117,6 +117,9 @@ await auditBothViewports(page, "report");
 await pressButton("Schedules");
 await pressButton("Add a schedule");
 await fillFields({ Name: "monthly", Recipients: "sla@example.com; billing@example.com" });
+// The monitors are new, so only the day with the correction has a report to send.
+await findField("Every").selectOption("day");
+await fillFields({ "Time zone": "UTC" });
 await pressButton("Create schedule");
 await clickAndConfirm(page, "Send now");
 await pressButton("Edit");

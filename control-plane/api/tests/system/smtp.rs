@@ -9,6 +9,7 @@ use hyperverge_control_scheduler::report_mails;
 use hyperverge_control_services::notify;
 use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::backdate_monitors;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use hyperverge_test_servers::python::{ReceivedEmail, SmtpServer, remaining_output};
 use serde_json::{Value, json};
@@ -110,6 +111,7 @@ async fn each_organisations_server_has_its_own_report_budget() {
             tenant.post("monitors", job).await;
             tenant.post("report-schedules", schedule.clone()).await;
         }
+        backdate_monitors(&app).await;
         let mut tx = app.shared.store.begin().await.unwrap();
         tx.execute("UPDATE report_schedules SET due_at = due_at - 86400000", params![])
             .await

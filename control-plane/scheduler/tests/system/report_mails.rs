@@ -5,6 +5,7 @@ use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_scheduler::report_mails;
 use hyperverge_control_store::{params, record};
 use hyperverge_test_fixtures::editor::{EditorClient, HOUR};
+use hyperverge_test_fixtures::seed::backdate_monitors;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use hyperverge_test_servers::python::{SmtpServer, remaining_output};
 use serde_json::json;
@@ -19,6 +20,7 @@ async fn missed_reports_are_emailed_once_and_failures_recorded() {
         editor.app.shared.set_settings(settings);
 
         editor.create_monitor("shop", json!({})).await;
+        backdate_monitors(&editor.app).await;
         let mut manifest = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
         editor.apply(manifest.clone()).await;
         let mut tx = store.begin().await.unwrap();
@@ -58,6 +60,7 @@ async fn report_email_waits_for_complete_history() {
         editor.app.shared.set_settings(settings);
 
         editor.create_monitor("shop", json!({})).await;
+        backdate_monitors(&editor.app).await;
         editor
             .create(
                 "report-schedules",
@@ -95,8 +98,20 @@ async fn report_email_waits_for_complete_history() {
 
 #[tokio::test]
 async fn report_without_monitors_is_not_emailed() {
+    expect_no_email(&[], "selects no monitors").await;
+}
+
+#[tokio::test]
+async fn report_for_a_period_before_its_monitors_existed_is_not_emailed() {
+    expect_no_email(&["shop"], "created after its period ended").await;
+}
+
+async fn expect_no_email(monitors: &[&str], reason: &str) {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store.clone()).await;
+        for name in monitors {
+            editor.create_monitor(name, json!({})).await;
+        }
         let schedule = json!({ "name": "daily", "every": "day", "to": ["ann@example.com"] });
         editor.create("report-schedules", schedule).await;
         let mut tx = store.begin().await.unwrap();
@@ -107,7 +122,7 @@ async fn report_without_monitors_is_not_emailed() {
 
         report_mails::run_once(&editor.app.shared).await.unwrap();
         let email = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
-        assert!(email["failure"].as_str().unwrap().contains("selects no monitors"), "{email}");
+        assert!(email["failure"].as_str().unwrap().contains(reason), "{email}");
         assert!(email["sent_at"].is_null() && email["next_at"].is_null(), "{email}");
     })
     .await;

@@ -13,7 +13,7 @@ use hyperverge_control_core::report::{
 use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_core::uptime::{TimeSpent, intersection};
+use hyperverge_control_core::uptime::{MonitorHistory, TimeSpent, intersection};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -73,15 +73,13 @@ impl<'a> ReportBuilder<'a> {
 
     pub(super) fn add(&mut self, monitor: &LoadedMonitor<'a>) {
         let member = monitor.member;
-        let time_ranges = monitor.member.time_ranges();
-        let mut monitor_totals = ReportTotals::default();
-        add_to_totals(&mut monitor_totals, monitor, &time_ranges);
-        if monitor_totals.time_spent == TimeSpent::default()
-            && !member.monitor.existed_before(self.request.period.end)
-        {
+        if !has_row(member, &monitor.history, &self.request.period) {
             return;
         }
 
+        let time_ranges = member.time_ranges();
+        let mut monitor_totals = ReportTotals::default();
+        add_to_totals(&mut monitor_totals, monitor, &time_ranges);
         add_to_totals(&mut self.total, monitor, &time_ranges);
         for label in &self.labels {
             for (value, times) in member.ranges_by_label_value(label) {
@@ -196,4 +194,19 @@ fn add_to_totals(
         .iter()
         .filter(|checks| time_ranges.iter().any(|time| time.contains(&checks.starts_at)));
     checks_in_range.for_each(|checks| totals.checks.merge(&checks.histogram));
+}
+
+/// Returns `true` if a report for `period` lists the monitor. A monitor that was created after the
+/// period is only listed if it has history in the period, such as a correction.
+pub(super) fn has_row(
+    member: &SelectedMonitor<'_>,
+    history: &MonitorHistory,
+    period: &Range<Timestamp>,
+) -> bool {
+    if member.monitor.existed_before(period.end) {
+        return true;
+    }
+    let mut totals = ReportTotals::default();
+    totals.add_monitor(history, &[], &member.time_ranges());
+    totals.time_spent != TimeSpent::default()
 }

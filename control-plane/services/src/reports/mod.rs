@@ -124,10 +124,28 @@ pub async fn describe_empty_selection(
     schedule: &ScheduleSpec,
     period: &Range<Timestamp>,
 ) -> Result<Option<&'static str>, StoreError> {
-    const REASON: &str = "the report was not sent, because the schedule selects no monitors in \
+    const NO_MATCH: &str = "the report was not sent, because the schedule selects no monitors in \
         that period; check its monitors and labels";
+    const TOO_NEW: &str = "the report was not sent, because all of its monitors were created after \
+        its period ended; they will be in the next scheduled report";
+
     let monitors = uptime_history::load_known_monitors(tx, organisation, period.start).await?;
-    Ok(schedule.selection().select(&monitors, period).is_empty().then_some(REASON))
+    let members = schedule.selection().select(&monitors, period);
+    if members.iter().any(|member| member.monitor.existed_before(period.end)) {
+        return Ok(None);
+    }
+
+    for batch in members.chunks(HISTORY_BATCH_SIZE) {
+        let ids = Vec::from_iter(batch.iter().map(|member| member.monitor.id));
+        let mut histories = uptime_history::load(tx, organisation, &ids, period).await?;
+        for member in batch {
+            let history = histories.remove(&member.monitor.id).unwrap_or_default();
+            if builder::has_row(member, &history, period) {
+                return Ok(None);
+            }
+        }
+    }
+    Ok(Some(if members.is_empty() { NO_MATCH } else { TOO_NEW }))
 }
 
 /// Generates a report.

@@ -7,7 +7,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::app::TestResponse;
 use hyperverge_test_fixtures::editor::{EditorClient, HOUR};
-use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_fixtures::seed::{backdate_monitors, insert_open_incident};
 use serde_json::{Value, json};
 
 /// Counts the queued work and history that [`COLLECTIONS`] do not show.
@@ -75,6 +75,7 @@ impl Teams {
                 owner.create(collection, body(collection, team, json!({ "name": team }))).await;
             }
         }
+        backdate_monitors(&owner.app).await;
         let payments = create_token(&owner, "payments").await;
         let search = create_token(&owner, "search").await;
         Self { owner, payments, search }

@@ -4,7 +4,7 @@ use super::client::{Client, Request, header, unique_name};
 use super::table::{channel_body, create_dependencies, window_body};
 use futures_util::future::join_all;
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_fixtures::seed::{backdate_monitors, insert_open_incident};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
@@ -26,6 +26,7 @@ async fn action_requests(client: &Client) -> Vec<Request<'_>> {
     client.create("/channels", &webhook).await;
     let job = json!({ "name": "backup", "kind": "heartbeat", "target": "db", "interval": "1h" });
     client.create("/monitors", &job).await;
+    backdate_monitors(&client.app).await;
     client.create("/report-schedules", &json!({ "name": "sla", "to": ["ops@acme.test"] })).await;
     let mut window = window_body("deploy");
     client.create("/maintenance-windows", &window).await;
@@ -121,6 +122,7 @@ async fn key_cannot_be_reused_for_another_path() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;
         create_dependencies(&client).await;
+        backdate_monitors(&client.app).await;
         for (name, status) in [("first", 200), ("second", 422)] {
             let schedule = json!({ "name": name, "to": ["ops@acme.test"] });
             let path = client.create("/report-schedules", &schedule).await;

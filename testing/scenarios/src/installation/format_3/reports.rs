@@ -67,6 +67,7 @@ async fn wait_for_objective_updates(testbed: &Testbed, since: Timestamp) -> Resu
 async fn check_schedule(testbed: &Testbed) -> Result<()> {
     let path =
         format!("report-schedules/{}", testbed.find_id("report-schedules", SCHEDULE_NAME).await?);
+    let correction_path = correct_last_month(testbed).await?;
     testbed.client.post::<Value>(&format!("{path}/send"), &json!({})).await?;
     poll_until("a report arrives", TIMEOUT, async || {
         if testbed.receiver()?.emails()?.iter().any(|email| email.envelope_to == [REPORT_RECIPIENT])
@@ -75,7 +76,25 @@ async fn check_schedule(testbed: &Testbed) -> Result<()> {
         }
         Ok(PollStatus::Pending(testbed.client.get_text(&path).await?))
     })
-    .await
+    .await?;
+    Ok(testbed.client.delete(&correction_path).await?)
+}
+
+/// Gives last month's report a row, because the monitors may be newer and an empty report isn't
+/// sent. Returns the correction's path.
+async fn correct_last_month(testbed: &Testbed) -> Result<String> {
+    let monitors = list_items(testbed, "monitors").await?;
+    let monitor = monitors.iter().find(|monitor| monitor["labels"]["team"] == "payments");
+    let name = &monitor.context("the payments team has no monitor")?["name"];
+
+    let month_start: Timestamp = clock::now().strftime("%Y-%m-01T00:00:00Z").to_string().parse()?;
+    let start = month_start - SignedDuration::from_hours(48);
+    let correction = json!({
+        "kind": "outage", "reason": "Before monitoring", "monitors": [name],
+        "starts_at": format!("{start:.3}"), "ends_at": format!("{:.3}", start + CORRECTION_DURATION),
+    });
+    let created: Value = testbed.client.post("corrections", &correction).await?;
+    Ok(format!("corrections/{}", created["id"].as_str().context("the correction has no ID")?))
 }
 
 /// Checks that a report for each corrected period includes the reason and the corrected uptime.
