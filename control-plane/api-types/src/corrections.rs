@@ -48,7 +48,7 @@ pub struct NewCorrection {
 pub struct Correction {
     #[serde(flatten)]
     pub span: CorrectedSpan,
-    /// The monitor names given when the correction was created.
+    /// The current names of the corrected monitors, if they were selected by name.
     pub monitors: Vec<String>,
     /// The labels given when the correction was created.
     pub labels: BTreeMap<String, String>,

@@ -3,12 +3,13 @@
 use super::{
     Record, Row, StoreError, Table, Tx, Value, encode_json_rows, encode_json_uuid, to_json_column,
 };
-use crate::{from_row, params};
+use crate::{from_row, monitors, params};
 use hyperverge_control_core::ids::{ActorId, CorrectionId, MonitorId, OrganisationId};
 use hyperverge_control_core::notification::{Labels, Selector};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::ManualCorrection;
 use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// An uptime correction, with the monitor names and labels that it was requested for.
@@ -59,6 +60,30 @@ pub async fn attach(
     tx.execute(sql, params![organisation, correction.id, correction.time.end, monitors_json])
         .await
         .map(drop)
+}
+
+/// Returns the current names of the monitors that each correction applies to. A deleted monitor
+/// keeps its last name.
+pub async fn load_monitor_names(
+    tx: &mut Tx,
+    organisation: OrganisationId,
+    ids: Vec<CorrectionId>,
+) -> Result<BTreeMap<CorrectionId, BTreeSet<String>>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT correction_id, monitor_id FROM corrected_monitors
+        WHERE organisation_id = $1 AND correction_id ", uuids "$2", "");
+    let parse_row = |row: &Row| Ok((row.get("correction_id")?, row.get("monitor_id")?));
+    let links: Vec<(CorrectionId, MonitorId)> =
+        tx.fetch_as(sql, params![organisation, ids], parse_row).await?;
+    let monitor_ids = links.iter().map(|(_, monitor_id)| *monitor_id).collect();
+    let specs = monitors::latest_specs(tx, organisation, monitor_ids).await?;
+
+    let mut names: BTreeMap<CorrectionId, BTreeSet<String>> = BTreeMap::new();
+    for (id, monitor_id) in links {
+        if let Some(spec) = specs.get(&monitor_id) {
+            names.entry(id).or_default().insert(spec.name.clone());
+        }
+    }
+    Ok(names)
 }
 
 pub async fn delete(

@@ -87,6 +87,28 @@ class ConsoleSuppressions(ShellCase):
         figures = row["figures"]
         self.assertEqual((figures["outages"], figures["time"]["down"]), (0, 0), figures)
         self.assertGreater(figures["time"]["excluded"], 0)
+        self.check_correction_follows_rename()
+        self.check_old_open_post()
+
+    def check_correction_follows_rename(self) -> None:
+        self.create_monitor("blog")
+        self.shell("hyperverge status-pages create news --publish --monitor blog")
+        self.shell("hyperverge corrections exclude Idle --monitor blog --from 3h --to 2h")
+        self.assertNotIn("adjusted manually", self.visit("/status/news"))
+
+        self.api.call("PATCH", "monitors/blog", {"name": "journal"})
+        self.create_monitor("blog")
+        self.assertEqual(self.api.items("corrections")[0]["monitors"], ["journal"])
+
+    def check_old_open_post(self) -> None:
+        start = format_timestamp(time.time() - 20 * WEEK)
+        for title, state in [("Still broken", "looking"), ("Long fixed", "over")]:
+            post = {"page": "news", "kind": "incident", "title": title, "starts_at": start}
+            updates = [{"at": start, "state": state, "text": "Details"}]
+            self.api.create("status-posts", post | {"updates": updates})
+        page = self.visit("/status/news")
+        self.assertIn("Still broken", page)
+        self.assertNotIn("Long fixed", page)
 
     def past_hour(self) -> str:
         now = time.time()

@@ -66,7 +66,23 @@ impl Resource for Correction {
         false
     }
 
-    async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, Problem> {
+    async fn from_rows(
+        ctx: &mut Context<'_>,
+        mut rows: Vec<Self::Row>,
+    ) -> Result<Vec<Self>, Problem> {
+        let named_rows = rows.iter().filter(|row| !row.monitors.is_empty());
+        let ids = named_rows.map(|row| row.correction.id).collect();
+        let mut names =
+            manual_corrections::load_monitor_names(ctx.tx, ctx.organisation, ids).await?;
+        for row in &mut rows {
+            // Keep the order in which the names were given, unless a monitor has been renamed.
+            if let Some(current) = names.remove(&row.correction.id)
+                && current != row.monitors.iter().cloned().collect()
+            {
+                row.monitors = Vec::from_iter(current);
+            }
+        }
+
         let to_response = |row: StoredCorrection| Self {
             span: (&row.correction).into(),
             monitors: row.monitors,

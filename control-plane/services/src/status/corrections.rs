@@ -1,4 +1,4 @@
-//! Renders a component's uptime corrections, alongside its measured uptime.
+//! Renders a component's uptime corrections, alongside its measured uptime, if they changed the figure.
 
 use super::html::{format_percent, render_timestamp};
 use hyperverge_control_core::status_page::ComponentStatus;
@@ -6,10 +6,11 @@ use hyperverge_control_core::uptime::CorrectionKind;
 use maud::{Html, html};
 
 pub(super) fn render(component: &ComponentStatus) -> Html {
+    let measured = component.measured_uptime.map(format_percent);
     html! {
-        @if !component.corrections.is_empty() {
+        @if !component.corrections.is_empty() && measured != component.uptime.map(format_percent) {
             details class="corrections" {
-                summary { "Uptime was adjusted manually. Measured uptime: " (component.measured_uptime.map_or("no data".to_owned(), format_percent)) }
+                summary { "Uptime was adjusted manually. Measured uptime: " (measured.as_deref().unwrap_or("no data")) }
                 @for correction in &component.corrections {
                     p {
                         @match correction.kind {

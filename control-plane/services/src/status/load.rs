@@ -136,9 +136,11 @@ pub(super) async fn current_status(
     });
     let facts = facts.collect();
 
-    let posts = match page_id {
+    let mut posts = match page_id {
         Some(id) => status_pages::list_posts(tx, organisation, id, range.start).await?,
         None => Vec::new(),
     };
+    posts
+        .retain(|post| post.ended_at(now).is_none_or(|end| end.max(post.starts_at) >= range.start));
     Ok(build_snapshot(page, &facts, posts, now))
 }

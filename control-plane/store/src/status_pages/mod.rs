@@ -125,16 +125,19 @@ pub async fn names_by_host(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>,
     Ok(hosts)
 }
 
-/// Returns a page's latest posts that started at or after `since`.
+/// Returns a page's unresolved incidents, followed by its latest posts that started, ended or were
+/// updated at or after `since`.
 pub async fn list_posts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     page_id: StatusPageId,
     since: Timestamp,
 ) -> Result<Vec<Post>, StoreError> {
-    const SQL: &str = "SELECT * FROM status_posts
-        WHERE organisation_id = $1 AND page_id = $2 AND starts_at >= $3
-        ORDER BY starts_at DESC LIMIT $4";
+    const SQL: &str = r#"SELECT * FROM (
+            SELECT *, (kind = 'incident' AND updates NOT LIKE '%"state":"over"%') AS is_open
+            FROM status_posts WHERE organisation_id = $1 AND page_id = $2
+        ) p WHERE is_open OR starts_at >= $3 OR ends_at >= $3 OR updated_at >= $3
+        ORDER BY is_open DESC, starts_at DESC LIMIT $4"#;
     let values = params![organisation_id, page_id, since, limits::MAX_DISPLAYED_POSTS];
     tx.fetch_as(SQL, values, |row| post_from_row(row).map(|stored| stored.post)).await
 }
