@@ -59,6 +59,7 @@ impl ReportOptions {
         let is_summary = matches!(format.as_str(), "text" | "table");
         let format = if is_summary { "json".to_owned() } else { format };
         let is_data = matches!(format.as_str(), "csv" | "json");
+        let is_default_period = self.month.is_none() && self.from.is_none();
         let parameters = [
             ("month", self.month),
             ("from", self.from),
@@ -77,7 +78,10 @@ impl ReportOptions {
             anyhow::bail!("received {page}");
         }
         if is_summary {
-            report_summary::print(&decode_response(&serde_json::from_str(&report)?)?);
+            report_summary::print(
+                &decode_response(&serde_json::from_str(&report)?)?,
+                is_default_period,
+            );
         } else {
             print::text(&report);
         }

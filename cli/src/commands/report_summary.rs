@@ -58,10 +58,11 @@ struct Checks {
     p95_ms: Option<f64>,
 }
 
-pub(super) fn print(report: &Report) {
+pub(super) fn print(report: &Report, is_default_period: bool) {
     let Report { period, total, objectives, monitors, labels } = report;
     if total.time.uptime.is_none() {
-        return print::line(&format!("{period}: no data. For recent data, add --from 7d."));
+        let hint = if is_default_period { " For recent data, add --from 7d." } else { "" };
+        return print::line(&format!("{period}: no data.{hint}"));
     }
     print::line(&format!(
         "{period}: {} uptime across {}, with {}",

@@ -104,7 +104,13 @@ pub(crate) enum StatusPagesCommand {
     /// List the subscribers of all status pages.
     Subscribers(Output),
     /// Remove a subscriber.
-    Unsubscribe(ResourceArg),
+    Unsubscribe {
+        #[command(flatten)]
+        selector: ResourceArg,
+        /// Accepted like in the `delete` commands, although there is no prompt to skip.
+        #[arg(short = 'y', long = "yes", hide = true)]
+        _yes: bool,
+    },
     /// Publish a post about an incident or scheduled maintenance.
     #[command(args = CreateArgs::field_args(&StatusPost::DEFINITION))]
     Post(CreateArgs),
@@ -139,7 +145,7 @@ impl StatusPagesCommand {
             Self::Standard(verb) => verb.run().await,
             Self::Posts(output) => list::<StatusPost>(output).await,
             Self::Subscribers(output) => list::<StatusSubscriber>(output).await,
-            Self::Unsubscribe(selector) => {
+            Self::Unsubscribe { selector, .. } => {
                 run_action::<StatusSubscriber>(&selector, None, "unsubscribed").await
             }
             Self::Post(args) => create::<StatusPost>(args).await,

@@ -38,3 +38,11 @@ test("named list items merge individually, unless the list was reordered", () =>
   assert.deepEqual(mergeAs("mine", steps(1, 1), steps(2, 1), steps(1, 3)), [steps(2, 3), []]);
   assert.deepEqual(mergeAs("mine", steps(1, 1), steps(2, 1), steps(1, 1).reverse())[1], [""]);
 });
+
+test("a renamed list item merges with a change at another position", () => {
+  const list = (...names) => names.map((name) => ({ name }));
+  const base = list("a", "b");
+  assert.deepEqual(mergeAs("mine", base, list("x", "b"), list("a", "y")), [list("x", "y"), []]);
+  assert.deepEqual(mergeAs("mine", base, list("x", "b"), list("y", "b"))[1], [""]);
+  assert.deepEqual(mergeAs("mine", base, list("x", "b"), list("a", "b", "c"))[1], [""]);
+});

@@ -54,6 +54,21 @@ function areAligned(versions: Versions): versions is Versions<Fields[]> {
   return first !== null && others.every((names) => isEqual(names, first));
 }
 
+/**
+ * Whether the lists of objects have the same length, and no position was changed by both sides. That
+ * covers renaming one item while someone else edits another.
+ */
+function areChangedApart(versions: Versions): versions is Versions<Fields[]> {
+  const { base, mine, theirs } = versions;
+  if (!Array.isArray(base) || !Array.isArray(mine) || !Array.isArray(theirs)) return false;
+  if (mine.length !== base.length || theirs.length !== base.length) return false;
+
+  return base.every(
+    (item, index) =>
+      isObject(item) && (isEqual(theirs[index], item) || isEqual(mine[index], item, true)),
+  );
+}
+
 /** Returns the merged value. `choose` is called for each conflict, and selects the side to keep. */
 export function merge(
   versions: Versions,
@@ -76,6 +91,11 @@ export function merge(
       const field = { base: versions.base[index], mine: item, theirs: versions.theirs[index] };
       return merge(field, choose, `${path}[${index}]`);
     });
+  }
+  if (areChangedApart(versions)) {
+    return versions.theirs.map((item, index) =>
+      isEqual(item, versions.base[index]) ? versions.mine[index] : item,
+    );
   }
 
   if (isEqual(mine, base, true) || isEqual(mine, theirs, true)) return theirs;

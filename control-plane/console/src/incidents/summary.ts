@@ -85,7 +85,8 @@ export function incidentBadge(incident: Incident): string {
   if (incident.resolved_at) return BADGE_TEXT_BY_RESOLUTION[incident.end?.kind ?? ""] ?? "Resolved";
   if (incident.flapping?.resolves_at) return "Flapping";
   if (incident.cause === "certificate_days" && incident.verdict !== "down") {
-    return "Certificate expires soon";
+    const hasExpired = / has expired|certificate expired/.test(incident.summary);
+    return hasExpired ? "Certificate expired" : "Certificate expires soon";
   }
 
   const isFleet = ["agent", "region"].includes(incident.subject.kind);

@@ -14,6 +14,12 @@ const SIDES = [
 
 type Choices = ReadonlyMap<string, Side>;
 
+/** Returns a field's label in the editor. The API calls a status page's components `parts`. */
+function formatLabel(path: string): string {
+  const field = path.replace(/^parts$/, "components").replace(/^parts\[/, "component[");
+  return fieldPathToLabel(field).replace(/^Http\b/, "HTTP");
+}
+
 /** Formats a value as plain text, with a line for each field of an object. */
 function describe(value: unknown): string {
   if (typeof value === "boolean") return value ? "On" : "Off";
@@ -48,7 +54,7 @@ function ConflictDialog({ conflicts, close }: ConflictDialogProps): JSX.Element 
       </p>
       {conflicts.map((conflict) => (
         <fieldset key={conflict.path} class="conflict">
-          <legend>{fieldPathToLabel(conflict.path).replace(/^Http\b/, "HTTP")}</legend>
+          <legend>{formatLabel(conflict.path)}</legend>
           {SIDES.map(([side, label]) => (
             <label key={side}>
               <input

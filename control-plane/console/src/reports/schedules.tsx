@@ -80,7 +80,7 @@ function ScheduleRow({ schedule, reload }: ScheduleRowProps): JSX.Element {
           <Action
             class="button small"
             harmless
-            sure={`Email last ${every}'s report to ${to.join(", ")}?`}
+            sure={`Email ${every === "day" ? "yesterday" : `last ${every}`}'s report to ${to.join(", ")}?`}
             act={() => api.POST("/report-schedules/{id}/send", byId(id)).then(reload)}
           >
             Send now

@@ -167,6 +167,13 @@ fn compose_digest(notice: &Notice, digest: &NoticeDigest, context: &DeliveryCont
         members.push(format!("and {omitted_count} more"));
     }
 
+    if *open == 0 && open_incidents > 0 {
+        members.push(format!(
+            "Still open from earlier alerts: {}",
+            format_count(open_incidents, "incident")
+        ));
+    }
+
     let url = notice.incident_url.split('#').next().unwrap_or_default();
     Message {
         headline: format!("[SUMMARY] {counts}"),
