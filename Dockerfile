@@ -72,7 +72,7 @@ RUN scripts/set-up deb rpm
 
 FROM build AS packaging
 COPY --from=packaging-tools /src/.test/tools/bin /usr/local/bin
-# "amd64 arm64" also cross-compiles for the other architecture.
+# "amd64 arm64 armhf" also cross-compiles for the other architectures.
 ARG ARCHES=""
 RUN scripts/packages --agent-only ${ARCHES} && cp -r target/packages/agent /out/packages
 

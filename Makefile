@@ -42,7 +42,7 @@ rpm: ## build only the rpm packages in target/packages
 	scripts/packages --rpm $(ARCH)
 
 .PHONY: packages
-packages: ## build deb and rpm packages in target/packages (ARCH="amd64 arm64" builds both)
+packages: ## build deb and rpm packages in target/packages (ARCH="amd64 arm64 armhf" builds all)
 	scripts/packages $(ARCH)
 
 .PHONY: release
@@ -66,8 +66,8 @@ scan-images: ## scan the exported container images for known vulnerabilities
 	scripts/scan-images
 
 .PHONY: archives
-archives: ## build a standalone CLI archive for this platform in target/archives
-	scripts/archives
+archives: ## build the standalone CLI and the static agent in target/archives (ARCH=armhf cross-compiles the agent)
+	scripts/archives $(ARCH)
 
 .PHONY: chart
 chart: ## package the Helm chart in target/chart (REGISTRY=… sets the image registry)

@@ -1,4 +1,4 @@
-# Builds the container images and the CLI archives, each on its own platform. The other workflows call this one.
+# Builds the container images and the archives of the CLI and the agent, each on its own platform. The other workflows call this one.
 name: Archives
 
 on:
@@ -13,13 +13,13 @@ permissions:
   contents: read
 
 jobs:
-  linux-cli:
+  linux:
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
-    # The static CLI takes its libraries from Debian 12.
+    # The static binaries take their libraries from Debian 12.
     container:
       image: rust:1.100-bookworm
       options: --init
@@ -29,9 +29,11 @@ jobs:
           persist-credentials: false
       - run: scripts/set-up container
       - run: make archives
+      - if: runner.arch == 'X64'
+        run: make archives ARCH=armhf
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
-          name: cli-${{ matrix.runner }}
+          name: archives-${{ matrix.runner }}
           path: target/archives
           if-no-files-found: error
           retention-days: 7
@@ -84,7 +86,7 @@ jobs:
       - run: scripts/archives
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
-          name: cli-${{ matrix.runner }}
+          name: archives-${{ matrix.runner }}
           path: target/archives
           if-no-files-found: error
           retention-days: 7

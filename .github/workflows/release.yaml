@@ -122,7 +122,7 @@ jobs:
           path: target/image-archives
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with:
-          pattern: cli-*
+          pattern: archives-*
           merge-multiple: true
           path: target/archives
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1

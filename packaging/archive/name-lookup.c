@@ -1,4 +1,4 @@
-// Linked into the static command line by scripts/archives.
+// Linked into the static CLI and agent by scripts/archives.
 //
 // A static glibc still loads the modules that /etc/nsswitch.conf names, such as `myhostname`, although they need the
 // host's version of glibc. `files` and `dns` are part of glibc since 2.34, so a lookup with only these loads nothing.

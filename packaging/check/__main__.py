@@ -17,6 +17,7 @@ from emulated import check_arm64
 from goals import check_exposure, check_sizes, check_starts
 from product import CONFIG, OWNER, USERS, Product
 from root import FOLDER, Root, fail, say
+from small_hosts import check_small_hosts
 
 STATE = {"control-plane": "var/lib/hyperverge", "agent": "var/lib/hyperverge-agent"}
 BACKUPS = "var/lib/hyperverge/backups/*.backup"
@@ -133,6 +134,7 @@ def main() -> None:
     if IS_OPTIMISED:
         check_sizes()
         check_arm64()
+    check_small_hosts()
 
 
 main()

@@ -20,7 +20,7 @@ def check_arm64() -> None:
             run_here("dpkg-deb", "--extract", package, folder)
         for program in (folder / "usr/bin").iterdir():
             wrapper = folder / program.name
-            wrapper.write_text(f'#!/bin/sh\nexec qemu-aarch64-static {shlex.quote(str(program))} "$@"\n')
+            wrapper.write_text(f'#!/bin/sh\nexec qemu-aarch64 {shlex.quote(str(program))} "$@"\n')
             wrapper.chmod(0o755)
         run_here(folder / "hyperverge", "demo", "--script", "--programs", folder)
     say("arm64: the demo passes in an emulator")

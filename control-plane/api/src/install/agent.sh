@@ -111,12 +111,12 @@ report_enrolled() {
 main() {
     read_arguments "$@"
     cd /
+    detect_platform
     as_root true || fail "Run this command as root, or as a user with sudo access."
     if is_enrolled; then
         report_enrolled
         return
     fi
-    detect_platform
     choose_package "$requested_version"
     temp_dir=$(mktemp -d)
     trap 'as_root rm -rf "$temp_dir"' EXIT

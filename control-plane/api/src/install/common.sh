@@ -13,6 +13,7 @@ AGENT_COMMAND_SECONDS=120
 STALLED_DOWNLOAD_SECONDS=60
 PACKAGE_LOCK_SECONDS=300
 PATH=$PATH:/usr/sbin:/sbin
+STATIC_AGENT_ADVICE="Use the static agent instead, which \`make archives\` builds: see \"Install the static agent\" in the manual."
 
 has_command() { command -v "$1" >/dev/null 2>&1; }
 fail() { printf '%s\n' "$*" >&2; exit 1; }
@@ -41,14 +42,29 @@ agent() {
 }
 
 detect_platform() {
-    [ -d /run/systemd/system ] || fail "The installer requires systemd, which is not running. Run the agent in a container instead."
+    # Raspberry Pi OS calls its architecture armhf even on ARMv6, where an armhf package installs but then crashes.
+    case $(uname -m) in
+        armv[456]*) fail "The agent requires ARMv7 or newer, but this host's CPU is $(uname -m), so nothing was installed. Use a newer board, such as a Raspberry Pi 2 or Zero 2 W." ;;
+    esac
+    [ -d /run/systemd/system ] || fail "The installer requires systemd, which is not running. $STATIC_AGENT_ADVICE"
     if [ -e /etc/debian_version ] && has_command apt-get; then
         kind=deb architecture=$(dpkg --print-architecture) suffix=_$architecture.deb
     elif has_command rpm; then
         kind=rpm architecture=$(uname -m) suffix=.$architecture.rpm
     else
-        fail "The installer requires apt or rpm, but found neither. Run the agent in a container instead."
+        fail "The installer requires apt or rpm, but found neither. $STATIC_AGENT_ADVICE"
     fi
+}
+
+missing_package_advice() {
+    case $kind:$architecture in
+        *:amd64 | *:x86_64) build="\`make $kind ARCH=amd64\`" ;;
+        *:arm64 | *:aarch64) build="\`make $kind ARCH=arm64\`" ;;
+        deb:armhf) build="\`make deb ARCH=armhf\`" ;;
+        rpm:armv*) echo "$STATIC_AGENT_ADVICE"; return ;;
+        *) build="\`make $kind\` on that architecture" ;;
+    esac
+    echo "Build one with $build, copy it from target/packages to the control plane's server.agent_packages directory, then run this command again."
 }
 
 # choose_package VERSION: selects this host's package of that version, or the latest if VERSION is empty.
@@ -60,7 +76,7 @@ choose_package() {
     entry=$(printf '%s\n' "$packages" | grep "$suffix\$" |
         grep "  hyperverge-agent[_-]${1:+$version_pattern\\(-\\|$suffix\\)}" | sort -V -k 2 | tail -n 1)
     [ -n "$entry" ] ||
-        fail "The control plane has no $kind agent package${1:+ of version $1} for $architecture, so nothing was installed. Build one with \`make $kind\` for that architecture, copy it from target/packages to the control plane's server.agent_packages directory, then run this command again."
+        fail "The control plane has no $kind agent package${1:+ of version $1} for $architecture, so nothing was installed. $(missing_package_advice)"
     name=${entry##* }
 }
 
@@ -86,7 +102,7 @@ check_glibc() {
     required=$(required_glibc)
     available=$(getconf GNU_LIBC_VERSION 2>/dev/null) || return 0
     if is_older "${available#glibc }" "$required"; then
-        fail "$name requires glibc $required or newer, but this host has $available, so nothing was installed. Use a newer distribution, or run the agent in a container. Alternatively, run \`make $kind\` on this distribution, and replace the package in the control plane's server.agent_packages directory."
+        fail "$name requires glibc $required or newer, but this host has $available, so nothing was installed. $STATIC_AGENT_ADVICE"
     fi
 }
 
