@@ -66,7 +66,9 @@ async function write(path, action) {
 }
 
 async function bulkEditFollowsTheSelector() {
-  await page.getByLabel("Filter monitors").fill("env=prod");
+  await page.getByLabel("Filter monitors").fill("env in (prod");
+  await page.getByText('"env in (prod" is not a valid condition').waitFor();
+  await page.getByLabel("Filter monitors").fill("env: prod");
   await page.getByText("2 of 4 monitors").waitFor();
   await page.getByLabel("Select all").check();
   await clickButton(toolbar, "Edit…");
@@ -268,9 +270,100 @@ async function bulkDeleteHandlesDependencies() {
   await openSection("Monitors");
   for (const name of ["api", "eu", "shop"]) await page.getByRole("checkbox", { name }).check();
   await clickButton(toolbar, "Delete");
-  await answerDialog("Delete", /depend on it: old\./, /create them again/);
+  await answerDialog(
+    "Delete",
+    /Delete 2 monitors\?/,
+    /shop can't be deleted .*: old\./,
+    /create them again/,
+  );
   await toolbar.getByText("2 monitors deleted. Not deleted: shop.").waitFor();
   assert.deepEqual(await namesWhere(Boolean), ["old", "shop"]);
+}
+
+async function secretsConflictAndStayWhole() {
+  const setAuth = (auth) => callApi("PATCH", "/monitors/vault", { http: { auth } });
+  const http = { auth: { bearer: "first" } };
+  const { id } = await callApi(
+    "POST",
+    "/monitors",
+    monitor("vault", "dev", { http, regions: ["eu-west"] }),
+  );
+  const token = page.getByLabel(/^Bearer token/);
+  const saveVersion = async (version) => {
+    await clickButton(page, "Save");
+    await dialog.getByLabel(version).check();
+    assert.equal(await dialog.getByRole("radio").count(), 2);
+    await answerDialog("Save");
+    await waitForHeading(/^Monitors\s+vault$/);
+  };
+
+  await page.goto(`${BASE}/ui/monitors/${id}/edit`);
+  await token.focus();
+  for (const key of ["End", "Backspace", "X"]) await page.keyboard.press(key);
+  assert.equal(await token.inputValue(), "X");
+  await page.getByRole("checkbox", { name: "eu-west" }).uncheck();
+  await page.getByRole("checkbox", { name: "eu-west" }).check();
+  await setAuth({ bearer: "second" });
+  await saveVersion(/Their version\s*\(hidden\)$/);
+  const kept = await stored("vault");
+  assert.deepEqual([kept.revision, kept.regions], [2, ["eu-west"]]);
+
+  await page.getByRole("link", { name: "Edit", exact: true }).click();
+  await token.fill("third");
+  await setAuth({ bearer: null, basic: { username: "bob", password: "fourth" } });
+  await saveVersion(/Your version\s*bearer: third/);
+  assert.deepEqual(Object.keys((await stored("vault")).http.auth), ["bearer"]);
+}
+
+async function restoreKeepsAMonitorPaused() {
+  const { id } = await callApi("POST", "/monitors", monitor("idle", "dev"));
+  await callApi("PATCH", "/monitors/idle", { interval: "2h", enabled: false });
+  await page.goto(`${BASE}/ui/monitors/${id}/edit?revision=1`);
+  await write("/monitors/", () => clickButton(page, "Save"));
+  const { interval, enabled } = await stored("idle");
+  assert.deepEqual([interval, enabled], ["1h", false]);
+}
+
+async function undoKeepsNewerLabels() {
+  await openSection("Monitors");
+  for (const name of ["idle", "vault"]) await page.getByRole("checkbox", { name }).check();
+  await clickButton(toolbar, "Edit…");
+  await pickOption(toolbar, "Add labels", "tier:1");
+  await pickOption(toolbar, "Remove labels", "env:dev");
+  await clickButton(toolbar, "Update 2 monitors");
+  await answerDialog("Update", /Removes env\./);
+  await page.getByText("2 monitors updated.").waitFor();
+
+  await callApi("PATCH", "/monitors/vault", { labels: { tier: "2" } });
+  await clickButton(page, "Undo");
+  await page.getByText("keep their newer values: vault.").waitFor();
+  assert.deepEqual((await stored("idle")).labels, { env: "dev" });
+  assert.deepEqual((await stored("vault")).labels, { env: "dev", tier: "2" });
+}
+
+async function newMonitorAndImportAreGuarded() {
+  await page.goto(`${BASE}/ui/monitors/new`);
+  await page.getByLabel(/^Target/).fill(target);
+  await openSection("Monitors");
+  await answerDialog("Discard changes");
+
+  await page.getByRole("link", { name: "Import" }).click();
+  await page.getByLabel("Format").selectOption("urls");
+  await page.getByLabel("Or paste URLs").fill(`${target}a taken\n${target}b free`);
+  await openSection("Monitors");
+  await answerDialog("Keep editing");
+}
+
+async function importChangesOnlyWhatItShowed() {
+  await clickButton(page, "Preview");
+  await page.getByRole("button", { name: "Import 2 resources" }).waitFor();
+  const taken = await callApi("POST", "/monitors", monitor("taken", "dev"));
+  await clickButton(page, "Import 2 resources");
+  await page.getByText("Nothing was imported").waitFor();
+  await clickButton(page, "Import 1 resource");
+  await page.waitForURL(`${BASE}/ui/`);
+  assert.equal((await stored("taken")).revision, taken.revision);
+  assert.equal((await stored("free")).target, `${target}b`);
 }
 
 await bulkEditFollowsTheSelector();
@@ -284,4 +377,9 @@ await channelEditsMerge();
 await tabsAskOnlyForUnsavedInput();
 await roleChangeIsConfirmed();
 await bulkDeleteHandlesDependencies();
+await secretsConflictAndStayWhole();
+await restoreKeepsAMonitorPaused();
+await undoKeepsNewerLabels();
+await newMonitorAndImportAreGuarded();
+await importChangesOnlyWhatItShowed();
 await finishTest();

@@ -69,6 +69,10 @@ function areChangedApart(versions: Versions): versions is Versions<Fields[]> {
   );
 }
 
+/** Whether the sides chose different variants of a field that has exactly one, such as `auth.basic`. */
+const areDifferentVariants = (path: string, mine: Fields, theirs: Fields): boolean =>
+  /(^|\.)auth$/.test(path) && !isEqual(Object.keys(mine), Object.keys(theirs));
+
 /** Returns the merged value. `choose` is called for each conflict, and selects the side to keep. */
 export function merge(
   versions: Versions,
@@ -78,7 +82,7 @@ export function merge(
   const { base, mine, theirs } = versions;
   if (isEqual(theirs, base)) return mine;
 
-  if (isObject(mine) && isObject(theirs)) {
+  if (isObject(mine) && isObject(theirs) && !areDifferentVariants(path, mine, theirs)) {
     const original = isObject(base) ? base : {};
     const entries = Object.keys({ ...mine, ...theirs }).map((key) => {
       const field = { base: original[key], mine: mine[key], theirs: theirs[key] };

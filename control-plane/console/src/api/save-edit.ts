@@ -10,6 +10,10 @@ const READ_ONLY_FIELDS = [
   ...["state", "on_call", "matched_monitors"],
 ];
 
+const REDACTED = "__redacted__";
+/** Stands for a secret in the other user's version that may differ from the one that the form opened. */
+const CHANGED_SECRET = "__redacted__changed__";
+
 interface Stored {
   id: string;
   revision: number;
@@ -28,6 +32,21 @@ interface EditOptions {
 
 export const writableFields = (resource: object): Record<string, unknown> =>
   Object.fromEntries(Object.entries(resource).filter(([key]) => !READ_ONLY_FIELDS.includes(key)));
+
+const replaceInStrings = (value: unknown, from: string, to: string): unknown =>
+  JSON.parse(JSON.stringify(value).replaceAll(from, to));
+
+/** Secrets are redacted in every version, so comparing the versions can't reveal a new secret. */
+async function haveSecretsChanged(path: string, stored: Stored, latest: Stored): Promise<boolean> {
+  // Other resources have no history. A new revision that looks the same must have a new secret.
+  if (path !== "/monitors/{id}") {
+    return JSON.stringify(writableFields(stored)) === JSON.stringify(writableFields(latest));
+  }
+
+  const { items } = await answer(api.GET("/monitors/{id}/revisions", byId(stored.id)));
+  const opened = items.find(({ revision }) => revision === stored.revision);
+  return !opened || JSON.stringify(opened.spec).includes("__redacted__outdated__");
+}
 
 async function mergeOrAsk(versions: Versions): Promise<unknown> {
   const conflicts: Conflict[] = [];
@@ -71,8 +90,13 @@ export function useSaveEdit<R extends Stored>(
       }
 
       const latest = (await answer(api.GET(path as never, byId(stored.id) as never))) as R;
-      const versions = { base: comparable(stored), mine: comparable(body) };
-      body = (await mergeOrAsk({ ...versions, theirs: comparable(latest) })) as typeof edit;
+      const marker = (await haveSecretsChanged(path, stored, latest)) ? CHANGED_SECRET : REDACTED;
+      const merged = await mergeOrAsk({
+        base: comparable(stored),
+        mine: comparable(body),
+        theirs: replaceInStrings(comparable(latest), REDACTED, marker),
+      });
+      body = replaceInStrings(merged, CHANGED_SECRET, REDACTED) as typeof edit;
       stored = latest;
     }
   };

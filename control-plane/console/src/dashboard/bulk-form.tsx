@@ -2,16 +2,16 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { live } from "../api/board";
-import { updateMonitors } from "../api/bulk";
 import { hasRole } from "../api/me";
-import { plural } from "../time";
 import { Form, Tabs } from "../parts/form";
 import { TextField } from "../parts/inputs";
 import { Picker } from "../parts/picker";
-import { ChannelPicker, LabelPicker, RegionPicker } from "../parts/resource-pickers";
 import { formatLabels } from "../parts/picker-input";
+import { ChannelPicker, LabelPicker, RegionPicker } from "../parts/resource-pickers";
 import { did } from "../parts/undo";
+import { plural } from "../time";
 import type { Selection } from "./bulk-selection";
+import { prepareLabelUndo } from "./bulk-undo";
 import { confirmAndUpdate, updateInterval } from "./bulk-update";
 
 const SETTING_TABS = [
@@ -24,17 +24,11 @@ const SETTING_TABS = [
 const getMonitorLabels = (id: string): Record<string, string> =>
   live.value?.items.get(id)?.labels ?? {};
 
-/** Records the current values of the given labels, and returns a function that restores them. */
-function snapshotLabels(ids: string[], names: string[]): () => Promise<void> {
-  const idsByLabels = Map.groupBy(ids, (id) =>
-    JSON.stringify(names.map((name) => [name, getMonitorLabels(id)[name] ?? null])),
-  );
-  return async () => {
-    for (const [labels, monitorIds] of idsByLabels) {
-      const change = { labels: Object.fromEntries(JSON.parse(labels)) };
-      await updateMonitors({ ids: monitorIds, change });
-    }
-  };
+/** Shortens `env:prod` to `env`, unless that would also remove other values of the label. */
+function toLabelName(ids: string[], text: string): string {
+  const [, name = "", value] = /^(.+?)\s*[:=]\s*(.+)$/.exec(text) ?? [];
+  const values = new Set(ids.flatMap((id) => getMonitorLabels(id)[name] ?? []));
+  return value && values.size === 1 && values.has(value) ? name : text;
 }
 
 interface BulkFormProps {
@@ -76,17 +70,20 @@ export function BulkForm({ selection, close }: BulkFormProps): JSX.Element {
       ...addedLabels,
     };
     const values = { labels, regions: regions.length > 0 ? regions : ["*"], notify };
-    const undo = setting === "labels" ? snapshotLabels(ids, Object.keys(labels)) : undefined;
-    did(
-      await (setting === "interval"
-        ? updateInterval(selection, interval)
-        : confirmAndUpdate(
-            selection,
-            { ids, change: { [setting]: values[setting] } },
-            { verb: "Update", consequences: describeChange() },
-          )),
-      undo,
-    );
+    let undo: (() => Promise<void>) | undefined;
+    const prepareUndo = async (): Promise<void> => {
+      if (setting === "labels") undo = await prepareLabelUndo(ids, labels);
+    };
+
+    const summary = await (setting === "interval"
+      ? updateInterval(selection, interval)
+      : confirmAndUpdate(
+          selection,
+          { ids, change: { [setting]: values[setting] } },
+          { verb: "Update", consequences: describeChange() },
+          prepareUndo,
+        ));
+    did(summary, undo);
     close();
   };
 
@@ -120,7 +117,9 @@ export function BulkForm({ selection, close }: BulkFormProps): JSX.Element {
               <Picker
                 label="Remove labels"
                 name="labels"
+                hint="Enter label names. Each label is removed whatever its value."
                 options={existingLabels}
+                normalise={(text) => toLabelName(ids, text)}
                 value={removedLabels}
                 change={setRemovedLabels}
               />

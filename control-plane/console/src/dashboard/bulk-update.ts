@@ -17,6 +17,7 @@ export async function confirmAndUpdate(
   selection: Selection,
   update: BulkUpdate,
   { verb, consequences }: { verb: string; consequences: string[] },
+  beforeUpdate?: () => Promise<void>,
 ): Promise<string> {
   const { changed, refused, managed } = await previewUpdate(update);
   const unchanged = update.ids.length - changed - refused.length;
@@ -35,6 +36,7 @@ export async function confirmAndUpdate(
       ...describeSources(managed, "restore the settings in their files"),
     ],
   });
+  await beforeUpdate?.();
   return updateMonitors(update);
 }
 

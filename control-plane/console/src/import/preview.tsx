@@ -5,20 +5,28 @@ import { askNow } from "../api/board";
 import { answer, api } from "../api/client";
 import { useRead } from "../api/load";
 import { defaultTeam } from "../api/me";
-import type { Came as ApplyResult, CameOf as AppliedResource, ImportResult } from "../api/types";
-import { go } from "../routes";
+import type { CameOf as AppliedResource, Came as ApplyResult, ImportResult } from "../api/types";
 import { assignTeam } from "../auth/teams";
-import { plural } from "../time";
 import { Form } from "../parts/form";
-import { ImportReport } from "./report";
 import { CheckboxField } from "../parts/inputs";
 import { Card, Nothing } from "../parts/page";
 import { did } from "../parts/undo";
+import { plural } from "../time";
+import { ImportReport } from "./report";
 
 const MAX_ERRORS_SHOWN = 5;
 
 const formatErrors = ({ errors }: AppliedResource): string =>
   errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join("; ");
+
+/** Identifies a planned action, including the stored values that it would overwrite. */
+function actionKey({ index, action, changes }: AppliedResource): string {
+  const overwritten = Object.entries(changes).map(([field, change]) => [
+    field,
+    Array.isArray(change) ? change[0] : change,
+  ]);
+  return JSON.stringify([index, action, action === "changed" && overwritten]);
+}
 
 function PlannedAction({ item }: { item: AppliedResource }): JSX.Element {
   if (item.action === "refused") return <span class="grow rule">{formatErrors(item)}</span>;
@@ -35,17 +43,21 @@ function PlannedAction({ item }: { item: AppliedResource }): JSX.Element {
 interface ImportPreviewProps {
   source: string;
   result: ImportResult;
+  onImported: () => void;
 }
 
-export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Element {
-  const apply = (resources: ImportResult["resources"], dry_run: boolean): Promise<ApplyResult> =>
+export function ImportPreview({ source, result, onImported }: ImportPreviewProps): JSX.Element {
+  const apply = (
+    resources: ImportResult["resources"],
+    options: { dry_run: boolean; adopt?: boolean },
+  ): Promise<ApplyResult> =>
     answer(
       api.POST("/apply", {
         params: { query: { managed: false } },
         body: {
           source,
           resources: resources.map((resource) => assignTeam(resource, defaultTeam())),
-          dry_run,
+          ...options,
           // The preview lists rejected resources beside the valid ones.
           strict: false,
           take_over: false,
@@ -53,8 +65,11 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
       }),
     );
 
-  const { data: plan, error } = useRead(source, () => apply(result.resources, true));
-  const [selectionOverrides, setSelectionOverrides] = useState(new Map<AppliedResource, boolean>());
+  const dryRun = (): Promise<ApplyResult> => apply(result.resources, { dry_run: true });
+  const { data: firstPlan, error } = useRead(source, dryRun);
+  const [revisedPlan, setRevisedPlan] = useState<ApplyResult>();
+  const [selectionOverrides, setSelectionOverrides] = useState(new Map<string, boolean>());
+  const plan = revisedPlan ?? firstPlan;
   if (!plan) {
     return (
       <Nothing error={error} loaded={false}>
@@ -64,14 +79,22 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
   }
 
   const isSelected = (item: AppliedResource): boolean =>
-    selectionOverrides.get(item) ?? item.action === "created";
+    selectionOverrides.get(actionKey(item)) ?? item.action === "created";
 
-  const selectedIndexes = new Set(plan.items.filter(isSelected).map(({ index }) => index));
+  const selectedItems = plan.items.filter(isSelected);
+  const selectedIndexes = new Set(selectedItems.map(({ index }) => index));
 
   const handleSubmit = async (): Promise<void> => {
+    const currentPlan = await dryRun();
+    const currentActions = new Set(currentPlan.items.map(actionKey));
+    if (!selectedItems.every((item) => currentActions.has(actionKey(item)))) {
+      setRevisedPlan(currentPlan);
+      return;
+    }
+
     const { applied, items } = await apply(
       result.resources.filter((_, index) => selectedIndexes.has(index)),
-      false,
+      { dry_run: false, adopt: selectedItems.some(({ action }) => action === "changed") },
     );
     const rejectedItems = items
       .filter(({ action }) => action === "refused")
@@ -84,7 +107,7 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
 
     did(`${plural(items.length, "resource")} imported.`);
     askNow();
-    go("/");
+    onImported();
   };
 
   const isPaused = ({ index }: AppliedResource): boolean =>
@@ -97,6 +120,12 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
         title="Resources to import"
         aside={plan.unchanged > 0 && <small>{plan.unchanged} already imported and unchanged</small>}
       >
+        {revisedPlan && (
+          <p class="refusal" role="alert">
+            Nothing was imported, because some of these resources were created or edited after the
+            preview. Review the updated list, then import again.
+          </p>
+        )}
         {plan.truncated && (
           <p class="refusal">
             The preview stopped after too many errors. Only the resources listed here can be
@@ -114,7 +143,9 @@ export function ImportPreview({ source, result }: ImportPreviewProps): JSX.Eleme
                     label={item.name}
                     value={isSelected(item)}
                     change={(isChecked) =>
-                      setSelectionOverrides(new Map(selectionOverrides).set(item, isChecked))
+                      setSelectionOverrides(
+                        new Map(selectionOverrides).set(actionKey(item), isChecked),
+                      )
                     }
                   />
                 )}{" "}

@@ -1,7 +1,7 @@
 // Checkbox and select controls for the monitor form.
 import type { JSX } from "preact";
 import { Field } from "../parts/form";
-import { type ControlProps, ControlGroup } from "./control";
+import { ControlGroup, type ControlProps } from "./control";
 
 export const CheckboxControl = ({ field, value, problems, change }: ControlProps): JSX.Element => (
   <ControlGroup errorLabel={field.label} error={Object.values(problems)[0]} hint={field.hint}>
@@ -22,18 +22,25 @@ export function SelectControl({
   problems,
   change,
 }: ControlProps): JSX.Element {
+  // The JSON view can set any value, and the API accepts some, such as methods, in any case.
+  const text = String(value ?? defaultValue ?? "");
+  const selected = choices
+    .map(([choice]) => String(choice ?? ""))
+    .find((choice) => choice.toLowerCase() === text.toLowerCase());
+
   return (
     <Field label={label} name={path} problems={problems} hint={hint}>
       <select
         aria-label={label}
-        value={String(value ?? defaultValue ?? "")}
+        value={selected ?? text}
         onChange={(event) => change(choices[event.currentTarget.selectedIndex]?.[0])}
       >
-        {choices.map(([choice, text]) => (
-          <option key={text} value={String(choice ?? "")}>
-            {text}
+        {choices.map(([choice, choiceLabel]) => (
+          <option key={choiceLabel} value={String(choice ?? "")}>
+            {choiceLabel}
           </option>
         ))}
+        {selected === undefined && text && <option disabled>{text}</option>}
       </select>
     </Field>
   );

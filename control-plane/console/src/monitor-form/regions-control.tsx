@@ -1,5 +1,6 @@
 // The monitor form's region selector and quorum summary.
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import { live } from "../api/board";
 import { useAll } from "../api/load";
 import { mayUse } from "../api/me";
@@ -32,18 +33,25 @@ function useRegionSelection({ regions }: MonitorDraft): {
 
 export function RegionsControl(props: ControlProps): JSX.Element | null {
   const { available, publicRegions, selected } = useRegionSelection(props.values);
+  const [original] = useState(() => [props.values.regions ?? "*"].flat());
   if (!live.value) return null;
   if (available.length === 0) {
     return (
       <p class="hint">
-        No regions yet. <a href={href("/regions")}>Install an agent to add a region</a>.
+        No regions yet.{" "}
+        <a href={href("/regions")} target="_blank" rel="noopener">
+          Install an agent to add a region
+        </a>
+        .
       </p>
     );
   }
 
   const handleChange = (checkedNames: unknown): void => {
     const names = available.filter((name) => (checkedNames as string[]).includes(name));
-    props.change(names.join() === publicRegions.join() ? ["*"] : names);
+    // Unlike `*`, an explicit list of all regions excludes the regions that are added later.
+    if (names.toSorted().join() === original.toSorted().join()) props.change(original);
+    else props.change(names.join() === publicRegions.join() ? ["*"] : names);
   };
 
   return (

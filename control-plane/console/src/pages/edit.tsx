@@ -1,9 +1,9 @@
 // Creates, clones and changes a monitor: as a form, or as the JSON that the API takes.
 import { computed } from "@preact/signals";
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { askNow, live, regionNames } from "../api/board";
-import { Refused, answer, api, byId, signedIn } from "../api/client";
+import { Refused, answer, api, byId } from "../api/client";
 import { Subject, all, useRead } from "../api/load";
 import { defaultLabels, defaultTeam, mayCreate, mayEdit, me } from "../api/me";
 import { useSaveEdit, writableFields } from "../api/save-edit";
@@ -22,6 +22,7 @@ import { Card, Nothing, Page } from "../parts/page";
 import { Try } from "../parts/try";
 import { useUnsavedGuard } from "../parts/unsaved";
 import { go, href, query } from "../routes";
+import { selectEditedMarker } from "../secrets/marker";
 import { ManagedAsCodeNotice } from "../settings/sources";
 
 const VIEWS = [["form", "Form"], ["json", "JSON"]] as const;
@@ -32,12 +33,6 @@ interface Known {
   restored?: { revision: number; spec: MonitorDraft };
 }
 
-/** The form of a new monitor that was left unsaved. It may hold secrets, so it stays in memory. */
-let draft: { owner?: string; spec: MonitorDraft; text: string | null } | undefined;
-signedIn.subscribe(() => {
-  draft = undefined;
-});
-
 const hasBoard = computed(() => live.value !== null);
 const otherNames = (id: string | null): Set<string> => new Set([...(live.peek()?.items.values() ?? [])].filter((item) => item.id !== id).map(({ name }) => name));
 
@@ -46,12 +41,12 @@ async function load(id: string): Promise<Known> {
   return { spec: writableFields(monitor), monitor };
 }
 
-/** Loads the monitor with the settings of an earlier revision. Saving them is an ordinary edit. */
+/** Loads the monitor with the settings of an earlier revision. Saving them is an ordinary edit, which never pauses or resumes it. */
 async function loadRevision(id: string, revision: number): Promise<Known> {
   const [current, revisions] = await Promise.all([load(id), all("/monitors/{id}/revisions", undefined, { id })]);
   const earlier = revisions.find((candidate) => candidate.revision === revision);
   if (!earlier) throw new Error(`Revision ${revision} is no longer stored.`);
-  return { ...current, restored: { revision, spec: earlier.spec } };
+  return { ...current, restored: { revision, spec: { ...earlier.spec, enabled: current.spec.enabled } } };
 }
 
 /** With a title, the name of a copy follows that title. */
@@ -109,22 +104,15 @@ interface EditorProps {
 
 function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
   const saveEdit = useSaveEdit("/monitors/{id}", first.monitor, { isWholeResource: true });
-  const hasDraft = !stored && !first.spec.target && first.spec.kind === "http";
-  const owner = me.value?.email;
-  const kept = hasDraft && draft?.owner === owner ? draft : undefined;
-  const [spec, setSpec] = useState(kept?.spec ?? first.restored?.spec ?? first.spec);
-  const [text, setText] = useState(kept?.text ?? null);
+  const [spec, setSpec] = useState(first.restored?.spec ?? first.spec);
+  const [text, setText] = useState<string | null>(null);
   const [problems, setProblems] = useState<Problems>({});
   const kind = spec.kind ?? "http";
-  useLayoutEffect(() => {
-    if (hasDraft) draft = { owner, spec, text };
-  }, [spec, text]);
   const [untouched] = useState(() => JSON.stringify(first.restored?.spec ?? first.spec, null, 2));
   const isDropped = useRef(false);
-  const form = useUnsavedGuard<HTMLFormElement>(() => !isDropped.current && (text ?? JSON.stringify(spec, null, 2)) !== untouched, hasDraft);
+  const form = useUnsavedGuard<HTMLFormElement>(() => !isDropped.current && (text ?? JSON.stringify(spec, null, 2)) !== untouched);
   const dropDraft = (): void => {
     isDropped.current = true;
-    if (hasDraft) draft = undefined;
   };
   const written = (): MonitorSpec => (text === null ? completed(spec, id) : (parse(text) as MonitorSpec));
   const leaveField = (): void => setSpec((typed) => applyConnectionString(typed).spec);
@@ -155,9 +143,9 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
       <div class="editing">
         <Card class="editor">
           <ManagedAsCodeNotice source={first.monitor?.source} />
-          {first.restored && <p class="hint" role="status">This form shows revision {first.restored.revision}. Save it to restore those settings.{JSON.stringify(spec).includes("__redacted__outdated__") && " Secrets have changed since then and old values aren't stored, so enter them again."}</p>}
+          {first.restored && <p class="hint" role="status">This form shows revision {first.restored.revision}. Save it to restore those settings.{spec.enabled === false && " The monitor stays paused."}{JSON.stringify(spec).includes("__redacted__outdated__") && " Secrets have changed since then and old values aren't stored, so enter them again."}</p>}
           {!stored && text === null && kind === "http" && <CurlImport spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
-          <form ref={form} onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
+          <form ref={form} onBeforeInput={selectEditedMarker} onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
             {text === null
               ? <FormSections sections={SECTIONS} kind={kind} values={spec} problems={problems} change={setSpec} />
               : <div class="field code"><CodeEditor label="Monitor definition (JSON)" value={text} change={setText} /></div>}

@@ -1,6 +1,6 @@
 // The import page. Nothing is saved until the user confirms the preview.
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import { defaultTeam, mayCreate, me } from "../api/me";
 import { type ImportResult, importFormatValues } from "../api/types";
@@ -11,6 +11,8 @@ import { buildImportRequest, DEFAULT_IMPORT_OPTIONS, type ImportDraft } from "..
 import { Field, Form } from "../parts/form";
 import { SelectField } from "../parts/inputs";
 import { Card, Nothing, Page } from "../parts/page";
+import { useUnsavedGuard } from "../parts/unsaved";
+import { go } from "../routes";
 import { SecretInput } from "../secrets/secret-input";
 
 const FORMAT_LABELS: Record<ImportDraft["format"], string> = {
@@ -24,6 +26,12 @@ const FORMAT_LABELS: Record<ImportDraft["format"], string> = {
   urls: "List of URLs, UptimeRobot or Checkmate: text, CSV or JSON",
 };
 
+const hasInput = (draft: ImportDraft): boolean =>
+  draft.files.length > 0 ||
+  Object.entries(DEFAULT_IMPORT_OPTIONS).some(
+    ([name, value]) => JSON.stringify(draft[name as keyof ImportDraft]) !== JSON.stringify(value),
+  );
+
 function ImportForm(): JSX.Element {
   const [draft, setDraft] = useState<ImportDraft>({
     ...DEFAULT_IMPORT_OPTIONS,
@@ -36,6 +44,13 @@ function ImportForm(): JSX.Element {
 
   const change = (changes: Partial<ImportDraft>): void =>
     setDraft((previous) => ({ ...previous, ...changes }));
+
+  const isImported = useRef(false);
+  const fields = useUnsavedGuard<HTMLDivElement>(() => !isImported.current && hasInput(draft));
+  const finish = (): void => {
+    isImported.current = true;
+    go("/");
+  };
 
   const detectsFormat = draft.format === "auto" || draft.isDetected;
 
@@ -66,7 +81,7 @@ function ImportForm(): JSX.Element {
         <Form send={handleSubmit} submit="Preview" isQuery shown={["files", "base_url", "prefix"]}>
           {(problems) => (
             <>
-              <div class="columns">
+              <div ref={fields} class="columns">
                 <SelectField
                   label="Format"
                   name="format"
@@ -125,6 +140,7 @@ function ImportForm(): JSX.Element {
         <ImportPreview
           source={["import", draft.format, defaultTeam()].filter(Boolean).join("-")}
           result={preview.result}
+          onImported={finish}
         />
       )}
     </>

@@ -15,7 +15,7 @@ import { StatusBanners } from "../dashboard/status-banners";
 import { MAX_MONITORS_FOR_UPTIME_SORT, sortMonitors, parseSortOrder } from "../dashboard/sorting";
 import { filterBoardByTeams } from "../dashboard/teams";
 import { RegionTiles, StatusCounts } from "../dashboard/tiles";
-import { grouped, filterFor, order, slowFirst, slowMonitors, stateOf, useCalm } from "../parts/arrange";
+import { grouped, filterError, filterFor, order, slowFirst, slowMonitors, stateOf, useCalm } from "../parts/arrange";
 import { chosen } from "../parts/bulk";
 import { lazy } from "../parts/lazy";
 import { AlertCoverageWarning } from "../notifications/coverage-warning";
@@ -93,7 +93,7 @@ export function Monitors(): JSX.Element {
         </div>
       ) : (
         <Nothing loaded={board !== null && !isPartial}>
-          {known?.items.size === 0 ? "No monitors yet." : <>No monitors match these filters. <a href={href("/")}>Show all</a></>}
+          {known?.items.size === 0 ? "No monitors yet." : <>{filterError(text, [...(board?.items.values() ?? [])]) ?? "No monitors match these filters."} <a href={href("/")}>Show all</a></>}
         </Nothing>
       )}
     </Page>

@@ -5,6 +5,7 @@ import { useAll } from "../api/load";
 import { useComparison } from "../api/time-series";
 import type { MonitorComparison } from "../api/types";
 import { type TimeRange, toRangeQuery } from "../charts/time-range";
+import { useAgents, useOfflineRegions } from "../dashboard/fleet-status";
 import { formatSlowdownPeriod } from "../monitors/slowdowns";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page, Scrolls } from "../parts/page";
@@ -74,6 +75,7 @@ export function RegionPage({ name }: { name: string }): JSX.Element {
 
 function RegionDifferences({ region }: { region: string }): JSX.Element {
   const differencesQuery = useDifferences({ region });
+  const isOffline = useOfflineRegions(useAgents()).has(region);
   const regionIndex = live.value?.regions.indexOf(region) ?? -1;
   const statuses = [...(live.value?.items.values() ?? [])].flatMap(
     (item) => (item.enabled && item.seats[regionIndex]) || [],
@@ -85,6 +87,7 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
   // An empty problem list can also mean that the region reports no data. The region therefore
   // counts as healthy only if every monitor has data.
   const hasNoProblems =
+    !isOffline &&
     statuses.length > 0 &&
     unknownCount === 0 &&
     comparison !== undefined &&
@@ -94,6 +97,13 @@ function RegionDifferences({ region }: { region: string }): JSX.Element {
 
   return (
     <>
+      {isOffline && (
+        <div class="standing">
+          <p>
+            <Glyph state="unknown" /> All agents in this region are offline, so no checks run here.
+          </p>
+        </div>
+      )}
       {unknownCount > 0 && (
         <div class="standing">
           <p>
@@ -160,7 +170,13 @@ const MonitorTable = ({ region, monitors, quantile, range }: MonitorTableProps):
                   </a>
                 </th>
                 <td class="now">
-                  <CurrentStatus stats={stats} />
+                  {live.value?.items.get(monitor_id)?.enabled === false ? (
+                    <>
+                      <Glyph state="paused" /> Paused
+                    </>
+                  ) : (
+                    <CurrentStatus stats={stats} />
+                  )}
                 </td>
                 <td class="number" data-label="Availability">
                   <GradedMetric

@@ -5,20 +5,46 @@ import type { CauseGroup } from "../dashboard/causes";
 import { compare, nameKey } from "../dashboard/sorting";
 import { ORDER, type State } from "../words";
 import { shownState, toState } from "./glyph";
-import { matchesAll, parseCondition } from "./selector";
+import { type Condition, matchesAll, parseCondition, splitConditions } from "./selector";
 
 export const stateOf = (item: BoardItem): State => shownState(toState(item.verdict, item.enabled), item.failing_unconfirmed);
 
-const CONDITION_OR_WORD = /[^\s,]+\s+(?:not)?in\s*\([^)]*\)|[^\s,!=]+\s*(?:==?|!=)\s*(?:"[^"]*"|[^\s,]+)|[^\s,]+/g;
+const CONDITION_OR_WORD = /(?:"[^"]*"|[^\s,]+)\s+(?:not)?in\s*\((?:"[^"]*"|[^)])*\)|(?:"[^"]*"|[^\s,!=:]+)\s*(?:==?|!=|:)\s*(?:"(?:\\.|[^"])*"|[^\s,]+)|!\s*(?:"[^"]*"|[^\s,]+)|[^\s,]+/g;
+const OPERATOR = /^\s*!|[=:]|\s(not)?in\s*\(/;
+
+/** A search word, with its condition or its syntax error if it has an operator. */
+interface Term {
+  word: string;
+  condition: Condition | string;
+}
+
+/** Spaces separate terms, as in `shop env:prod`, unless they are part of an existing label, as in `owner:Ann Lee`. */
+function parseTerms(typed: string, items: BoardItem[]): Term[] {
+  const parts = splitConditions(typed);
+  const isSelector = parts.some((part) => OPERATOR.test(part));
+  return parts.flatMap((part) => {
+    const words = part.match(CONDITION_OR_WORD) ?? [];
+    const whole = isSelector ? parseCondition(part) : "";
+    const isOneTerm = typeof whole === "string"
+      ? OPERATOR.test(part) && !words.some((word) => OPERATOR.test(word))
+      : words.length === 1 || items.some(({ labels }) => matchesAll([{ ...whole, values: whole.values.filter((value) => /\s/.test(value)), isNegated: false }], labels));
+    if (isOneTerm) return { word: part.trim(), condition: whole };
+    return words.map((word) => ({ word, condition: OPERATOR.test(word) ? parseCondition(word) : "" }));
+  });
+}
+
+/** Returns what is wrong with a selector in the filter, if anything. */
+export const filterError = (typed: string, items: BoardItem[]): string | undefined =>
+  parseTerms(typed, items).map(({ condition }) => condition).filter((condition) => typeof condition === "string").find(Boolean);
 
 /**
  * Returns a test for what the user typed. A condition such as `env:prod` or `env notin (a,b)` is a label selector.
  * Every other word must be found in the name, the title, the target, the kind or a label.
  */
 export function filterFor(typed: string, items: BoardItem[] = []): (item: BoardItem) => boolean {
-  const terms = (typed.match(CONDITION_OR_WORD) ?? []).map((term) => ({ word: term.toLowerCase(), condition: /^!|[=:\s]/.test(term) ? parseCondition(term) : "" }))
+  const terms = parseTerms(typed, items)
     // `db:5432` and `?id=1` can also be part of a target, but only if no monitor has a label of that name.
-    .map(({ word, condition }) => ({ word, condition, isText: typeof condition === "string" || !(condition.isNegated || items.some(({ labels }) => Object.hasOwn(labels, condition.name))) }));
+    .map(({ word, condition }) => ({ word: word.toLowerCase(), condition, isText: typeof condition === "string" || !(condition.isNegated || condition.values.length === 0 || items.some(({ labels }) => Object.hasOwn(labels, condition.name))) }));
   return (item) => terms.every(({ word, condition, isText }) => {
     const text = [item.name, item.title, item.target, item.kind].join(" ").toLowerCase();
     if (typeof condition !== "string") return matchesAll([condition], item.labels) || (isText && text.includes(word));

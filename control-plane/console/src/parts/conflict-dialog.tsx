@@ -24,7 +24,7 @@ function formatLabel(path: string): string {
 function describe(value: unknown): string {
   if (typeof value === "boolean") return value ? "On" : "Off";
   if (typeof value !== "object" || value === null) {
-    return String(value ?? "").replaceAll("__redacted__", "(hidden)");
+    return String(value ?? "").replaceAll(/__redacted__(changed__|outdated__)?/g, "(hidden)");
   }
   if (Array.isArray(value)) {
     return value.map(describe).join(typeof value[0] === "object" ? "\n\n" : ", ");

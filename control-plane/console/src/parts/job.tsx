@@ -24,6 +24,7 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
   // The job does not wait for us, and its end is reported for as long as we may be away.
   const jobEnds = `${curl} --retry 10 --retry-connrefused ${data?.url}/$?`;
   const line = `${monitor.heartbeat?.cron ?? fields(monitor.interval ?? "")} ${curl} ${data?.url}/start; your-command; ${jobEnds}`;
+  const zone = monitor.heartbeat?.time_zone ?? "UTC";
   const renew = async (): Promise<void> => {
     await api.POST("/monitors/{id}/heartbeat/rotate-key", byId(id));
     reload();
@@ -37,6 +38,7 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
         <Card title="Ping URL">
           <p>Add this line to your crontab, replacing <code>your-command</code>:</p>
           <CopyableCommand text={line} />
+          {monitor.heartbeat?.cron && <p class="hint">This schedule is in {zone}. If your server uses another time zone, convert the times, or add <code>CRON_TZ={zone}</code> above the line if your cron supports it.</p>}
           <p>
             Keep this URL private: anyone who has it can send pings.{" "}
             <Action class="button small" sure={`Generate a new ping URL for ${monitor.name}? The current URL will stop working immediately.`} act={renew}>Regenerate URL</Action>

@@ -6,8 +6,6 @@ import { confirmAction } from "./confirm-dialog";
 interface GuardedForm {
   element: RefObject<HTMLElement | null>;
   isDirty: () => boolean;
-  /** True if the form restores its input when the user returns, so that only a reload loses it. */
-  survivesNavigation?: boolean;
 }
 
 const forms = new Set<RefObject<GuardedForm>>();
@@ -16,8 +14,7 @@ let isReplayingClick = false;
 /** Whether removing `scope` from the page would lose input. */
 export const hasUnsavedInput = (scope: Element = document.body): boolean =>
   [...forms].some(
-    ({ current: form }) =>
-      form && !form.survivesNavigation && scope.contains(form.element.current) && form.isDirty(),
+    ({ current: form }) => form && scope.contains(form.element.current) && form.isDirty(),
   );
 
 /** Whether the list row with this ID is being edited. A filter must not remove such a row. */
@@ -57,11 +54,10 @@ function guardUnload(event: Event): void {
  */
 export function useUnsavedGuard<T extends HTMLElement>(
   isDirty: () => boolean,
-  survivesNavigation?: boolean,
 ): RefObject<T | null> {
   const element = useRef<T>(null);
   const form = useRef<GuardedForm>({ element, isDirty });
-  form.current = { element, isDirty, survivesNavigation };
+  form.current = { element, isDirty };
 
   useLayoutEffect(() => {
     forms.add(form);

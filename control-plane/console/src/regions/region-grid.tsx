@@ -4,26 +4,26 @@ import { useState } from "preact/hooks";
 import { live, titleOf } from "../api/board";
 import { now } from "../api/client";
 import type { MonitorComparison, RegionDifference } from "../api/types";
-import {
-  METRICS,
-  type Metric,
-  type RegionStats,
-  gradeRegion,
-  describeSlowdown,
-  getCurrentProblem,
-  isAnomalous,
-  latencyGapForMetric,
-} from "./grading";
-import { markMismatches } from "./difference-states";
-import { LatencyGapLabel } from "./gap-label";
-import { MAX_ROUND_TRIP_MS } from "./gaps";
-import { RegionComparison, GradedMetric, GradeLegend } from "./comparison";
+import { type TimeRange, toRangeQuery } from "../charts/time-range";
 import { Glyph } from "../parts/glyph";
 import { Card, Scrolls } from "../parts/page";
 import { useNarrow } from "../parts/rows";
-import { type TimeRange, toRangeQuery } from "../charts/time-range";
 import { monitorHref, regionHref } from "../routes";
 import { plural } from "../time";
+import { GradedMetric, GradeLegend, RegionComparison } from "./comparison";
+import { markMismatches } from "./difference-states";
+import { LatencyGapLabel } from "./gap-label";
+import { MAX_ROUND_TRIP_MS } from "./gaps";
+import {
+  describeSlowdown,
+  getCurrentProblem,
+  gradeRegion,
+  isAnomalous,
+  latencyGapForMetric,
+  METRICS,
+  type Metric,
+  type RegionStats,
+} from "./grading";
 
 /** With more regions than this, columns are narrower and small screens hide healthy regions. */
 const MAX_REGIONS_IN_ROOMY_LAYOUT = 9;
@@ -172,7 +172,10 @@ interface RegionTileProps extends GridSettings {
 
 /** The tile's background shows the current status. Its number covers the selected time range. */
 function RegionTile({ monitor, stats, metric, range, variant }: RegionTileProps): JSX.Element {
-  const problem = getCurrentProblem(stats);
+  const isPaused = live.value?.items.get(monitor.monitor_id)?.enabled === false;
+  const problem = isPaused
+    ? { state: "unknown" as const, text: "Paused" }
+    : getCurrentProblem(stats);
   const cell = gradeRegion(stats, monitor.regions, metric);
   const quantile = metric.startsWith("p") ? metric : null;
   const failureText =
@@ -210,7 +213,7 @@ function RegionTile({ monitor, stats, metric, range, variant }: RegionTileProps)
       {variant === "named" && <small>{stats.region}</small>}
       {problem && (
         <b>
-          <Glyph state={problem.state} /> {!isDense && problem.text}
+          <Glyph state={isPaused ? "paused" : problem.state} /> {!isDense && problem.text}
         </b>
       )}
       {!hidesBaselineRatio && (

@@ -6,6 +6,7 @@ import { mayUse } from "../api/me";
 import { useSecrets } from "../api/secrets";
 import { href } from "../routes";
 import { secretReference } from "./draft";
+import { selectEditedMarker } from "./marker";
 
 const DATALIST_ID = "secret-references";
 
@@ -32,7 +33,7 @@ export function SecretInput({
     isRevealed || isReference
       ? ({ type: "text", list: DATALIST_ID, autocomplete: "off" } as const)
       : ({ type: "password", autocomplete: "new-password" } as const);
-  const inputProps = { value, placeholder, spellcheck: false };
+  const inputProps = { value, placeholder, spellcheck: false, onBeforeInput: selectEditedMarker };
 
   // If the value contains `__redacted__`, select the text so that typing replaces it.
   const selectIfRedacted = (input: HTMLInputElement): void =>

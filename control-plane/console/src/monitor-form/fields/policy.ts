@@ -1,11 +1,11 @@
 // Fields for regions, retries and the alerting policy.
 import { quorumOneOf0Values } from "../../api/types";
 import {
-  type FormValues,
   type FormSection,
-  toChoices,
+  type FormValues,
   isObject,
   restrictToKinds,
+  toChoices,
   valueAt,
   withValue,
 } from "../field";
@@ -18,7 +18,13 @@ const QUORUM_LABELS = {
   count: "a set number of regions fail",
 };
 
-const hasFixedQuorum = (spec: FormValues): boolean => isObject(valueAt(spec, "policy.quorum"));
+/** The API accepts `2` as a short form of `{ "count": 2 }`. */
+function getQuorum(spec: FormValues): unknown {
+  const quorum = valueAt(spec, "policy.quorum");
+  return typeof quorum === "number" ? { count: quorum } : quorum;
+}
+
+const hasFixedQuorum = (spec: FormValues): boolean => isObject(getQuorum(spec));
 
 const usesFailureRate = (spec: FormValues): boolean =>
   valueAt(spec, "policy.failure_rate") !== false;
@@ -51,6 +57,7 @@ export const REGIONS_SECTION: FormSection = {
       example: 2,
       isRequired: true,
       isVisible: hasFixedQuorum,
+      get: (spec) => valueAt(getQuorum(spec), "count"),
     },
   ]),
 };
