@@ -37,10 +37,13 @@ pub(crate) enum DeliveriesCommand {
 #[derive(Deserialize)]
 struct Delivery {
     created_at: String,
+    settled_at: Option<String>,
     channel_id: String,
     recipient: String,
     subject: String,
     kind: String,
+    #[serde(default)]
+    handover: bool,
     state: String,
     attempts: u32,
     last_error: Option<String>,
@@ -71,9 +74,11 @@ impl DeliveriesCommand {
             let channel =
                 channels.iter().find(|channel| channel.id.to_string() == delivery.channel_id);
             let channel = channel.map_or("a deleted channel", |channel| &channel.name);
-            let Delivery { created_at, recipient, subject, kind, state, attempts, .. } = delivery;
+            let Delivery { recipient, subject, state, attempts, .. } = delivery;
+            let time = delivery.settled_at.as_ref().unwrap_or(&delivery.created_at);
+            let kind = if delivery.handover { "handover" } else { &delivery.kind };
             let error = display_or_empty(&delivery.last_error);
-            row![created_at, channel, recipient, subject, kind, state, attempts, error]
+            row![time, channel, recipient, subject, kind, state, attempts, error]
         };
         let page: Page<Delivery> = decode_response(&response)?;
         print::table(COLUMNS, &page.items.iter().map(row).collect::<Vec<_>>());

@@ -90,13 +90,12 @@ impl Resource for Silence {
     }
 
     fn row(&self) -> Vec<String> {
-        row![
-            self.shared.id,
-            self.comment,
-            self.shared.state,
-            self.shared.ends_at,
-            describe_monitors(&self.shared)
-        ]
+        let mut scope = describe_monitors(&self.shared);
+        if let Some(id) = self.incident_id {
+            let separator = if scope.is_empty() { "" } else { "; " };
+            scope += &format!("{separator}incident {id} and any grouped under it");
+        }
+        row![self.shared.id, self.comment, self.shared.state, self.shared.ends_at, scope]
     }
 
     async fn prepare_create(client: &Client, body: &mut Value) -> Result<()> {
@@ -159,6 +158,17 @@ impl Resource for MaintenanceWindow {
             _ => "yes".to_owned(),
         };
         row![id, self.name, state, starts_at, ends_at, repeats, describe_monitors(&self.shared)]
+    }
+
+    /// Omits windows that were replaced or cancelled before their start, because they never applied.
+    fn print_list(windows: &mut [Self]) {
+        let is_listed = |window: &&Self| {
+            let repeats = Repeats::deserialize(json!(window.repeats)).ok();
+            let end = repeats.and_then(|repeats| repeats.until).unwrap_or(window.shared.ends_at);
+            !window.has_ended() || end > window.shared.starts_at
+        };
+        let rows = Vec::from_iter(windows.iter().filter(is_listed).map(Self::row));
+        print::table(Self::COLUMNS, &rows);
     }
 
     async fn prepare_create(client: &Client, body: &mut Value) -> Result<()> {

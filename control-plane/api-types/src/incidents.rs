@@ -62,6 +62,9 @@ pub struct Incident {
     pub paged: bool,
     /// Whether any notification about the incident has been delivered, including warnings.
     pub notified: bool,
+    /// Whether the incident is unresolved, and its alerts reached nobody and are no longer queued.
+    #[serde(default)]
+    pub undelivered: bool,
     /// Traceroutes from each region, for connection failures. Returned only by
     /// `GET /incidents/{id}`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

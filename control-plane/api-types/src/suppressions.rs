@@ -42,7 +42,7 @@ pub struct NewSilence {
     pub matchers: Matchers,
     /// The ID of the incident to silence, which does not have to be about a monitor. If it is the
     /// primary incident of a group, the whole group is silenced. If `matchers` is omitted, later
-    /// incidents of the same monitor are silenced too.
+    /// incidents of the same monitors are silenced too, unless the group has more than 200.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(example = json!(null)))]
     pub incident_id: Option<Uuid>,

@@ -84,6 +84,22 @@ test("the client shows the warning header of a response without a body", async (
   assert.deepEqual(await warningsAfter("delete", "/channels/{id}", response), [TEXT]);
 });
 
+test("the next write to a resource replaces only that resource's warnings", async () => {
+  const write = async (body) => {
+    globalThis.fetch = async () => Response.json(body);
+    await api.PATCH("/channels/1");
+    return warnings.value.map(({ text }) => text);
+  };
+  warnings.value = [];
+  await write({ id: "1", name: "cat", warnings: ["disabled"] });
+  await write({ id: "2", name: "ben", warnings: ["other"] });
+  assert.deepEqual(await write({ id: "1", name: "tom", warnings: ["enabled"] }), [
+    "enabled",
+    "other",
+  ]);
+  assert.deepEqual(await write({ id: "1", name: "tom" }), ["other"]);
+});
+
 function filesMatching(pattern) {
   return readdirSync("src", { recursive: true })
     .filter((name) => /\.tsx?$/.test(name) && name !== "api/types.ts")
@@ -97,7 +113,7 @@ test("no request bypasses the client", () => {
   assert.deepEqual(filesMatching(requests), ["api/client.ts"]);
 });
 
-test("only dismissing or signing out removes warnings", () => {
+test("only dismissing, signing out or a later write removes warnings", () => {
   assert.deepEqual(filesMatching(/\bwarnings\.value =[^=]/), [
     "api/client.ts",
     "api/warnings.ts",

@@ -27,6 +27,7 @@ def parse_time(text: str) -> float:
 
 class ConsoleSuppressions(ShellCase):
     subscriber_status = 200
+    hook_status = 200
 
     def setUp(self) -> None:
         super().setUp()
@@ -34,7 +35,8 @@ class ConsoleSuppressions(ShellCase):
 
     async def record_notification(self, headers, body):
         if headers[PATH_HEADER] != "/subscriber":
-            return await super().record_notification(headers, body)
+            await super().record_notification(headers, body)
+            return self.hook_status
         if self.subscriber_status == 200:
             self.subscriber_events.append(json.loads(body))
         return self.subscriber_status
@@ -89,6 +91,61 @@ class ConsoleSuppressions(ShellCase):
         self.assertGreater(figures["time"]["excluded"], 0)
         self.check_correction_follows_rename()
         self.check_old_open_post()
+
+    def open_incidents(self):
+        return self.api.items("incidents", subject="monitor", state="unresolved")
+
+    def test_on_call_records_are_accurate(self):
+        self.start_with_cli(("eu",))
+        names = ["edge-a", "edge-b"]
+        for name in [*names, "shop"]:
+            self.create_monitor(name, policy={"flap": {"changes": 0}})
+        wait_for("passed checks", lambda: len(self.api.items("monitors", state="up")) == 3)
+        self.check_group_silence(names)
+
+        self.hook_status = 410
+        self.failing.add("shop")
+        wait_for("the failed alert", lambda: self.shop_incident().get("undelivered"))
+        self.hook_status = 200
+        self.failing.clear()
+        wait_for("the recovery", lambda: not self.open_incidents())
+        self.check_post_mortem_ends_up()
+        self.check_replaced_window_is_not_listed()
+
+    def check_group_silence(self, names: list[str]) -> None:
+        def count_alerted_members() -> int:
+            return sum(bool(item["group"] and item["notified"]) for item in self.open_incidents())
+
+        self.failing.update(names)
+        wait_for("the group's alert", lambda: count_alerted_members() == len(names))
+        self.assertFalse(any(item["undelivered"] for item in self.open_incidents()))
+        lead = self.open_incidents()[0]["group"]["lead"]
+        self.shell(f"hyperverge incidents silence {lead} --yes")
+        self.assertIn(
+            f"edge-a,edge-b; incident {lead}", self.shell("hyperverge silences list").stdout
+        )
+
+        self.failing.clear()
+        wait_for("the recovery", lambda: not self.open_incidents())
+        self.failing.update(names)
+        wait_for("the relapse", lambda: len(self.open_incidents()) == len(names))
+        for incident in self.open_incidents():
+            follow_ups = self.api.call("GET", f"incidents/{incident['id']}/follow-ups")
+            self.assertTrue(follow_ups["suppression"], incident["subject"])
+        self.failing.clear()
+        wait_for("the second recovery", lambda: not self.open_incidents())
+
+    def check_post_mortem_ends_up(self) -> None:
+        text = self.shell(f"hyperverge incidents post-mortem {self.shop_incident()['id']}").stdout
+        rows = text.split("### Status changes")[1].split("###")[0].strip().splitlines()
+        self.assertEqual([row.split(" | ")[1] for row in rows[-2:]], ["down", "up"], text)
+        self.assertIn("| resolved | up |", text)
+
+    def check_replaced_window_is_not_listed(self) -> None:
+        start = "--from 'tomorrow 02:00' --for 1h"
+        self.shell(f"hyperverge maintenance create patching --monitor shop {start} --daily")
+        self.shell("hyperverge maintenance edit patching --from 'tomorrow 04:00'")
+        self.assertEqual(self.shell("hyperverge maintenance list").stdout.count("patching"), 1)
 
     def check_correction_follows_rename(self) -> None:
         self.create_monitor("blog")

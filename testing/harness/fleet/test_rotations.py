@@ -213,9 +213,8 @@ class Rotations(ShellCase):
         self.shell("hyperverge apply -f route.yaml --yes")
         self.shell("hyperverge routes override urgent --channel cy --until 1h")
         self.shell("hyperverge routes override urgent --channel cy --until 2h")
-        self.assertIn(
-            "overlaps", self.shell("hyperverge routes override urgent --channel ben", 5).stderr
-        )
+        overlap = self.shell("hyperverge routes override urgent --channel ben", 5)
+        self.assertRegex(overlap.stderr, "overlaps the override for cy, .* UTC; remove or shorten")
         self.shell("hyperverge diff -f route.yaml && hyperverge apply -f route.yaml --yes")
         self.shell("hyperverge export > all.yaml && hyperverge diff -f all.yaml")
         self.shell("hyperverge routes edit urgent --severity critical")

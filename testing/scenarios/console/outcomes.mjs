@@ -47,8 +47,15 @@ const STEPS = {
 
   async warnings({ channel }) {
     await page.reload();
+    await waitForText(`On call: ${channel}`);
+    // A hidden page doesn't poll, so only the write can reload the routes.
+    await page.evaluate(() =>
+      Object.defineProperty(document, "hidden", { value: true, configurable: true }),
+    );
     await click("Disable", findRow(channel));
     await waitForText(`on call for ops, instead of ${channel}`, warnings);
+    await waitForText(`On call: ${channel === "hook" ? "pager" : "hook"}`);
+    await page.evaluate(() => Reflect.deleteProperty(document, "hidden"));
 
     // The warning stays on other pages, next to later warnings.
     await page.getByRole("navigation").getByRole("link", { name: "Regions" }).first().click();

@@ -30,6 +30,9 @@ async function endOccurrence() {
   await auditBothViewports(page, "recurring-window");
   await clickButton(row, "End this occurrence");
   await waitForText("Next on", row);
+
+  await page.getByLabel("From").fill("2090-01-01T23:30");
+  assert.equal(await page.getByLabel("Until").inputValue(), "2090-01-02T00:30");
 }
 
 /** Reads a time from the incident's headline, as the value of a `datetime-local` input. */

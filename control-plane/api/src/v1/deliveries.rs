@@ -45,6 +45,8 @@ struct DeliveryView {
     /// The incident event: `opened`, `widened` (the incident got worse) or `resolved`.
     #[schema(value_type = String, example = "opened")]
     kind: NoticeKind,
+    /// Whether the notification hands an acknowledged incident over to the next on-call channel.
+    handover: bool,
     /// The delivery state: `pending`, `delivered`, `dead` (undeliverable), `discarded` or
     /// `superseded` (replaced by a later notification).
     state: String,
@@ -93,6 +95,7 @@ impl From<Delivery> for DeliveryView {
             channel_id: delivery.channel_id.as_uuid(),
             recipient: delivery.recipient,
             incident_id: delivery.notice.incident_id.as_uuid(),
+            handover: delivery.notice.is_open_handover(),
             subject: delivery.notice.subject.name,
             kind: delivery.notice.kind,
             state: delivery.state.to_string(),

@@ -256,17 +256,10 @@ pub(super) async fn new_row(
 
     let mut matchers = matchers_from_request(request.matchers);
     if let Some(id) = request.incident_id {
-        let unknown_incident =
-            || Problem::invalid_field("incident_id", "must be the ID of an existing incident");
-        let incident =
-            incidents::get(ctx.tx, caller.organisation, id).await?.ok_or_else(unknown_incident)?;
-        // Match the incident's monitor too, because a warning that escalates to an outage opens
-        // a new incident.
-        if let Some(id) = incident.monitor_id()
-            && matchers.is_empty()
-        {
-            let monitor = monitors::get(ctx.tx, caller.organisation, id).await?;
-            matchers.monitors.extend(monitor.map(|monitor| monitor.spec.name));
+        let names = list_incident_monitors(ctx, id).await?;
+        // A group that is too large to list is only silenced until its incidents resolve.
+        if matchers.is_empty() && names.len() <= MAX_SUPPRESSION_MONITORS {
+            matchers.monitors = Vec::from_iter(names);
         }
     }
 
@@ -289,6 +282,28 @@ pub(super) async fn new_row(
         created_at: now,
         updated_at: None,
     })
+}
+
+/// Returns the monitors of an incident and of the open incidents in the group that it leads. A
+/// silence lists them, because a relapse, or a warning that becomes an outage, opens a new incident.
+async fn list_incident_monitors(
+    ctx: &mut Context<'_>,
+    id: IncidentId,
+) -> Result<BTreeSet<String>, Problem> {
+    let mut members = incidents::list_with_group(ctx.tx, ctx.organisation, id).await?;
+    match members.as_slice() {
+        [] => Err(Problem::invalid_field("incident_id", "must be the ID of an existing incident")),
+        [incident] => {
+            let Some(id) = incident.monitor_id() else { return Ok(BTreeSet::new()) };
+            let monitor = monitors::get(ctx.tx, ctx.organisation, id).await?;
+            Ok(BTreeSet::from_iter(monitor.map(|monitor| monitor.spec.name)))
+        }
+        _ => {
+            // An open incident always has its monitor's current name.
+            members.retain(|member| member.resolved_at.is_none() && member.monitor_id().is_some());
+            Ok(members.into_iter().map(|member| member.subject_name).collect())
+        }
+    }
 }
 
 /// Updates the text and the final end of `row`, and reports a change to any other field as an error.

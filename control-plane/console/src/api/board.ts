@@ -1,6 +1,6 @@
 // All monitors, live: asked for at once, then only what changed.
 import { computed, signal } from "@preact/signals";
-import { Refused, answer, api, signedIn } from "./client";
+import { Refused, answer, api, expired, signedIn } from "./client";
 import type { Board, BoardItem } from "./types";
 
 const EVERY_MS = 2000;
@@ -103,6 +103,13 @@ export function askNow(): void {
 
 document.addEventListener("visibilitychange", () => {
   if (!document.hidden && live.value) askNow();
+});
+
+// The polls failed because of the session, so don't blame the connection after the next sign-in.
+expired.subscribe((isExpired) => {
+  if (isExpired || silentSince.peek() === null) return;
+  silentSince.value = null;
+  askNow();
 });
 
 signedIn.subscribe((yes) => {

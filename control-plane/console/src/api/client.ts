@@ -13,12 +13,16 @@ const TIMEOUT_MS = 15_000;
 const LONG_TIMEOUT_MS = 75_000;
 const BULK_UPDATE_TIMEOUT_MS = 900_000;
 const SLOW_PATHS = /\/(checks?|trace|test|replay|readiness|apply|imports|backtests|reports\?.*)$/;
+/** Requests that aren't GETs, but change nothing that a page lists. */
+const READ_ONLY_PATHS = /\/v1\/(auth\/|imports|checks|backtests|routes\/test$)|\/preview$/;
 const BASE = `${BASE_PATH}/api/v1`;
 
 /** Null until it is known. */
 export const signedIn = signal<boolean | null>(null);
 /** The session ended while a page was open. */
 export const expired = signal(false);
+/** Counts successful writes, so that pages can reload their data. */
+export const writeCount = signal(0);
 /** The server's time minus this browser's. */
 let ahead = 0;
 let access: string | null = null;
@@ -64,7 +68,9 @@ async function exchange(request: Request): Promise<Response> {
     response = await send(request, body);
   }
   if (!response.ok) throw await refused(response);
-  if (request.method !== "GET") await collectWarnings(response);
+  if (request.method === "GET") return response;
+  await collectWarnings(response);
+  if (!READ_ONLY_PATHS.test(request.url)) writeCount.value += 1;
   return response;
 }
 

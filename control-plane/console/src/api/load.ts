@@ -1,12 +1,15 @@
-// Data of a page: loaded when it opens, and again now and then.
+// Data of a page: loaded when it opens, after every write, and again now and then.
+import { effect } from "@preact/signals";
 import type { ClientPathsWithMethod, MethodResponse } from "openapi-fetch";
 import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
-import { type ApiPaths, answer, api } from "./client";
+import { type ApiPaths, answer, api, writeCount } from "./client";
 
 /** The most that the API lists at once. */
 const PAGE_SIZE = 200;
 const MAX_PAGES = 50;
+/** Lets a series of writes cause one reload. */
+const RELOAD_AFTER_WRITE_MS = 200;
 
 type Path = ClientPathsWithMethod<typeof api, "get">;
 export type Params<P extends Path> = ApiPaths[P]["get"]["parameters"];
@@ -24,14 +27,16 @@ export interface Loaded<T> {
   reload: () => void;
 }
 
-/** Calls `read` when `key` or the `Subject` changes, and again every `seconds`. Without a key it waits. */
-export function useRead<T>(key: string | null, read: () => Promise<T>, seconds = 0): Loaded<T> {
+/** Calls `read` when `key` or the `Subject` changes, and again every `seconds`. Without a key it waits. With `followsWrites`, it also calls `read` after any write. */
+export function useRead<T>(key: string | null, read: () => Promise<T>, seconds = 0, followsWrites = seconds > 0): Loaded<T> {
   const subject = useContext(Subject);
   const [state, setState] = useState<{ key: string | null; subject?: string; data?: T; error: string }>({ key: null, error: "" });
   const asked = useRef(0);
+  const seenWrites = useRef(0);
   const load = useRef(async () => {});
   load.current = async () => {
     if (key === null) return;
+    seenWrites.current = writeCount.peek();
     asked.current += 1;
     const mine = asked.current;
     try {
@@ -48,6 +53,14 @@ export function useRead<T>(key: string | null, read: () => Promise<T>, seconds =
     const timer = window.setInterval(() => document.hidden || void load.current(), seconds * 1000);
     return () => window.clearInterval(timer);
   }, [key, subject, seconds]);
+  useEffect(() => {
+    if (!followsWrites) return undefined;
+    return effect(() => {
+      const count = writeCount.value;
+      const timer = window.setTimeout(() => count > seenWrites.current && void load.current(), RELOAD_AFTER_WRITE_MS);
+      return () => window.clearTimeout(timer);
+    });
+  }, [followsWrites]);
   const reload = (): void => void load.current();
   // What belongs to another key is not shown.
   if (state.key !== key) return { data: undefined, isCurrent: false, error: "", reload };
@@ -59,7 +72,7 @@ const get = <T>(path: Path, params: unknown): Promise<T> => answer(api.GET(path 
 
 /** Loads `path`, and again every `seconds`. It waits while `params` is null. */
 export function useLoad<P extends Path>(path: P, params?: Params<P> | null, seconds = 0): Loaded<Data<P>> {
-  return useRead(params === null ? null : JSON.stringify([path, params]), () => get<Data<P>>(path, params), seconds);
+  return useRead(params === null ? null : JSON.stringify([path, params]), () => get<Data<P>>(path, params), seconds, true);
 }
 
 /** The items of all pages of a list. */
@@ -76,4 +89,4 @@ export async function all<P extends Path>(path: P, query?: Params<P>["query"], p
 }
 
 /** Loads `all` items, and again every `seconds`. */
-export const useAll = <P extends Path>(path: P, seconds = 0): Loaded<Item<P>[]> => useRead(path, () => all(path), seconds);
+export const useAll = <P extends Path>(path: P, seconds = 0): Loaded<Item<P>[]> => useRead(path, () => all(path), seconds, true);

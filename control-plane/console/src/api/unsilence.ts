@@ -15,10 +15,10 @@ function coversOnlyIncident(
     incident.subject.kind === "monitor" && monitors.join() === incident.subject.name;
   if (!incident_id) return isOwnMonitor;
 
-  return (
-    incident_id === incident.id &&
-    (isOwnMonitor || (!selector && monitors.length + Object.keys(labels).length === 0))
-  );
+  // The silence of a group's primary incident lists the monitors in the group.
+  const listsOnlyMembers = incident.group ? !monitors.includes("*") : monitors.length === 0;
+  const hasLabels = Boolean(selector) || Object.keys(labels).length > 0;
+  return incident_id === incident.id && (isOwnMonitor || (listsOnlyMembers && !hasLabels));
 }
 
 /**

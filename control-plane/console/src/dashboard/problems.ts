@@ -133,7 +133,7 @@ function groupToProblem(
         incidents.map(({ subject }) => subject.name),
         count,
       ),
-      ...describeGroupNotificationState(group, isSuppressed),
+      ...describeGroupNotificationState(group, incidents, isSuppressed),
     ],
     since: group.started_at,
     subjectIds,
@@ -153,11 +153,12 @@ function incidentOrGroupToProblem(incident: Incident, sources: ProblemSources): 
  * an empty string.
  */
 function hostAwaitingGrouping(
-  { group, notified, acknowledged_by, subject }: Incident,
+  { group, notified, undelivered, acknowledged_by, subject }: Incident,
   { monitors }: ProblemSources,
 ): string {
   const monitor = monitors?.get(subject.id);
-  return group || notified || acknowledged_by || !monitor?.target || monitor.kind === "heartbeat"
+  const isAlerted = notified || undelivered;
+  return group || isAlerted || acknowledged_by || !monitor?.target || monitor.kind === "heartbeat"
     ? ""
     : splitTarget(monitor.target).host;
 }

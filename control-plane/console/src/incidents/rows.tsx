@@ -119,14 +119,17 @@ function IncidentRow({ incident }: { incident: Incident }): JSX.Element {
 function GroupRow({ incident, group }: { incident: Incident; group: GroupReference }): JSX.Element {
   const [isExpanded, setExpanded] = useState(false);
   const count = group.incident_count ?? 0;
+  // The dashboard only counts the unresolved incidents, so explain the difference.
+  const resolvedCount = count - (group.unresolved_count || count);
+  const resolvedNote = resolvedCount > 0 ? ` (${resolvedCount} resolved)` : "";
 
   return (
     <IncidentRowLayout
       incident={incident}
       to={primaryIncidentPath(incident)}
       heading={<b>{groupTitle(group)}</b>}
-      description={abbreviateNames([incident.subject.name], count)}
-      notes={describeGroupNotificationState(group)}
+      description={abbreviateNames([incident.subject.name], count) + resolvedNote}
+      notes={describeGroupNotificationState(group, [incident])}
       period={{ started_at: group.started_at ?? incident.started_at, resolved_at: group.ended_at }}
     >
       <details class="members" onToggle={(event) => setExpanded(event.currentTarget.open)}>

@@ -37,6 +37,7 @@ const CAUSE_LABELS: Record<string, string> = {
 };
 
 const SUPPRESSED_NOTE = "Notifications suppressed";
+const UNDELIVERED_NOTE = "Alert not delivered";
 
 const BADGE_TEXT_BY_RESOLUTION: Record<string, string> = {
   no_longer_watched: "No longer monitored",
@@ -123,6 +124,7 @@ export const failingRegions = ({ regions }: Pick<Incident, "regions">): string[]
 
 function describeMissingAlert(incident: Incident): string {
   if (incident.resolved_at) return "No alert sent";
+  if (incident.undelivered) return UNDELIVERED_NOTE;
 
   const failingCount = failingRegions(incident).length;
   const isBelowQuorum =
@@ -148,13 +150,17 @@ export function describeNotificationState(
   return notes;
 }
 
+/** `members` contains the group's incidents that are loaded. */
 export function describeGroupNotificationState(
   { notified, unresolved_count: open = 0, acknowledged_count: acknowledged = 0 }: GroupReference,
+  members: Incident[],
   isSuppressed = false,
 ): string[] {
   if (open === 0) return [notified ? "Alert sent" : "No alert sent"];
 
-  const notes = [notified ? "Alert sent" : "No alert sent yet"];
+  const isUndelivered = members.some(({ undelivered }) => undelivered);
+  const missingAlertNote = isUndelivered ? UNDELIVERED_NOTE : "No alert sent yet";
+  const notes = [notified ? "Alert sent" : missingAlertNote];
   if (acknowledged > 0) {
     notes.push(acknowledged >= open ? "Acknowledged" : `${acknowledged} of ${open} acknowledged`);
   } else if (notified) {

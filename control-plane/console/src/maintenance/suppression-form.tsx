@@ -1,16 +1,16 @@
 // The form for creating or editing a maintenance window or silence.
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { api, now } from "../api/client";
 import { defaultLabels } from "../api/me";
+import { useSaveEdit } from "../api/save-edit";
 import type { MaintenanceWindow, Matchers, Silence } from "../api/types";
 import { fromDateTimeLocal, toDateTimeLocal } from "../datetime-local";
-import { type UpdateDraft, useDraft } from "../parts/use-draft";
 import { Form, type Problems, Tabs } from "../parts/form";
 import { TextField, TimeField, TimeZoneField } from "../parts/inputs";
 import { MatchingMonitors, MonitorPicker, SelectorPicker } from "../parts/resource-pickers";
-import { RecurrenceFields, fromRecurrenceDraft, toRecurrenceDraft } from "./recurrence";
-import { useSaveEdit } from "../api/save-edit";
+import { type UpdateDraft, useDraft } from "../parts/use-draft";
+import { fromRecurrenceDraft, RecurrenceFields, toRecurrenceDraft } from "./recurrence";
 
 const KIND_OPTIONS = [
   ["maintenance", "Maintenance"],
@@ -78,6 +78,17 @@ export function SuppressionForm({ existing, onDone }: SuppressionFormProps): JSX
     onDone();
   };
 
+  // The input is empty while a date is being typed, so remember the last complete start.
+  const lastStart = useRef(from);
+  const moveStart = (start: string): void => {
+    const end =
+      Date.parse(`${to}Z`) + Date.parse(`${start}Z`) - Date.parse(`${lastStart.current}Z`);
+    if (start) lastStart.current = start;
+    // Slicing an ISO string keeps the leading zeros of a year that is partly typed.
+    const movedEnd = Number.isNaN(end) ? to : new Date(end).toISOString().slice(0, to.length);
+    change({ from: start, to: movedEnd });
+  };
+
   const isExistingSilence = existing !== undefined && kind === "silence";
   const isRecurring = kind === "maintenance" && schedule.period !== "never";
 
@@ -110,7 +121,7 @@ export function SuppressionForm({ existing, onDone }: SuppressionFormProps): JSX
                 problems={problems}
                 hint={isRecurring ? "Repeats at this time of day, starting on this date." : ""}
                 value={from}
-                change={(from) => change({ from })}
+                change={moveStart}
               />
             )}
             <TimeField

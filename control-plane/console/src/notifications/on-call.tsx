@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { api, byId, now } from "../api/client";
 import type { OnCall, Rotation, RotationOverride, Route } from "../api/types";
 import { fromDateTimeLocal } from "../datetime-local";
+import { localiseTimes } from "../local-times";
 import { Action, Form, type Problems } from "../parts/form";
 import { LOCAL_ZONE, TimeField } from "../parts/inputs";
 import { ChannelPicker } from "../parts/resource-pickers";
@@ -73,7 +74,10 @@ export function OverrideList({ route, rotation, reload }: RotationProps): JSX.El
 /** Moves the errors about the route's new override to the fields of the form. */
 const toFormFields = (problems: Problems): Problems =>
   Object.fromEntries(
-    Object.entries(problems).map(([field, rule]) => [field.replace(/^rotation.*\]\./, ""), rule]),
+    Object.entries(problems).map(([field, rule]) => [
+      field.replace(/^rotation.*\]\./, ""),
+      localiseTimes(rule),
+    ]),
   );
 
 export function OverrideForm({ route, close }: { route: Route; close: () => void }): JSX.Element {

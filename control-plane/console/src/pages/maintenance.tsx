@@ -92,7 +92,7 @@ function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.El
         <span class="message when">{times(one)}</span>
         <small class="message">{isMaintenanceWindow(one) ? "Maintenance" : "Silence"} for{" "}
           {hasMatchers && (names.join(", ") || "all monitors")}{wanted && ` with ${wanted}`}
-          {incident && <>{hasMatchers && " and "}<a class="link" href={href(`/incidents/${incident}`)}>one incident</a> and any incidents grouped under it</>}
+          {incident && <>{hasMatchers && ". Also covers "}<a class="link" href={href(`/incidents/${incident}`)}>the silenced incident</a> and any grouped under it, until they resolve.</>}
         </small>
         {isOpen && one.unknown_monitors.length > 0 && <p class="hint caution">Monitor not found: {one.unknown_monitors.join(", ")}.</p>}
         {isOpen && !edited && hasMatchers && <MatchingMonitors monitors={names} labels={labels} selector={selector} warningOnly={!wanted} />}

@@ -68,11 +68,11 @@ function Deliveries({ channels }: { channels: Channel[] }): JSX.Element {
                 <a href={href(`/incidents/${one.incident_id}`)}>
                   <ChannelIcon kind={channel?.kind ?? ""} />
                   <span class="grow">
-                    <b>{one.subject}</b> incident {EVENT[one.kind]?.toLowerCase() ?? one.kind}
+                    <b>{one.subject}</b> incident {one.handover ? "handed over" : (EVENT[one.kind]?.toLowerCase() ?? one.kind)}
                     <small class="message">To {channel?.name ?? "a deleted channel"}{one.recipient && ` (${one.recipient})`}. {one.state !== "delivered" && formatError(one.last_error)}</small>
                   </span>
                   <Badge state={state}>{word}</Badge>
-                  <Time at={one.created_at} now={now()} />
+                  <Time at={one.settled_at ?? one.created_at} now={now()} />
                 </a>
               </li>
             );

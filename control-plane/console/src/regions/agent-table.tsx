@@ -41,7 +41,7 @@ function BulkActions({ selectableIds, ids, select, reload }: BulkActionsProps): 
         <>
           <Action
             class="button small"
-            sure={`Drain the ${ids.length} selected? Their checks move to other agents in the same region. A region with no other agent stops running checks.`}
+            sure={`Drain the ${ids.length} selected? Their checks move to other agents in the same region. An agent with nobody to take over keeps running its checks.`}
             act={() => api.POST("/agents/drain", { body: { ids } }).then(clearSelectionAndReload)}
           >
             Drain {ids.length} selected

@@ -74,7 +74,7 @@ pub(super) fn updated_failure(
             .push("the monitor has been down too long to be treated as flapping".to_owned());
     }
     let time_below_quorum = started_at - open_incident.started_at;
-    if time_below_quorum.is_positive() {
+    if time_below_quorum.as_secs() > 0 {
         let duration = format_elapsed(time_below_quorum);
         failure.reasons.push(format!(
             "some regions had already been failing for {duration} before the quorum was reached"

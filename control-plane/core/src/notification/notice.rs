@@ -34,7 +34,7 @@ pub struct UnknownNoticeKind(pub String);
 
 impl Notice {
     /// Returns `true` if the notification hands over an incident that is still open.
-    pub(super) fn is_open_handover(&self) -> bool {
+    pub fn is_open_handover(&self) -> bool {
         self.is_handover && self.kind != NoticeKind::Resolved
     }
 

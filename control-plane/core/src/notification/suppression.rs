@@ -101,7 +101,11 @@ impl Suppression {
         if self.matchers.is_empty() || other.matchers.is_empty() {
             return self.incident_id.is_some() && self.incident_id == other.incident_id;
         }
-        self.matchers == other.matchers || self.matchers.matches_all_monitors()
+        let Matchers { labels, selector, monitors } = &other.matchers;
+        let lists_all = !monitors.is_empty()
+            && (labels, selector) == (&self.matchers.labels, &self.matchers.selector)
+            && monitors.iter().all(|name| self.matchers.monitors.contains(name));
+        lists_all || self.matchers == other.matchers || self.matchers.matches_all_monitors()
     }
 
     /// Validates the suppression as of `now`, and returns all errors.

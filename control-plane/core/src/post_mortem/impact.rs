@@ -63,15 +63,17 @@ pub(super) fn render_section(incident: &PostMortemData, now: Timestamp) -> Strin
 /// Renders a table of verdict and scope changes over time.
 fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
     let mut periods: Vec<(Timestamp, &str, &str)> = Vec::new();
-    // Skip resolution events, because they describe the incident at its worst rather than its
-    // latest state.
-    for event in
-        incident.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
-    {
+    for event in incident.events_while_open().filter(|event| event.kind != "corrected") {
         let previous_status = periods.last().map(|(_, verdict, scope)| (*verdict, *scope));
         if previous_status != Some((&event.verdict, &event.scope)) {
             periods.push((event.at, &event.verdict, &event.scope));
         }
+    }
+
+    // The final row shows the recovery, which may be recorded as an event after it happened.
+    let recovered_at = incident.resolved_at.filter(|_| incident.has_recovered);
+    if let Some(recovered_at) = recovered_at {
+        periods.pop_if(|(at, verdict, _)| *verdict == "up" && *at >= recovered_at);
     }
 
     let mut text = "### Status changes\n\n".to_owned()
@@ -87,6 +89,10 @@ fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
             &scope,
             &format_elapsed(until - *from),
         ]);
+    }
+    if let Some(at) = recovered_at {
+        let at = periods.last().map_or(at, |(from, ..)| at.max(*from));
+        text += &table_row([&format_utc_with_seconds(at), "up", "", ""]);
     }
     text + "\n"
 }

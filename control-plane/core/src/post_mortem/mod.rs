@@ -35,6 +35,8 @@ pub struct PostMortemData {
     pub started_at: Timestamp,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
+    /// Whether the incident was resolved by a recovery, rather than by an edit or a deletion.
+    pub has_recovered: bool,
     /// Whether a gap in the checks hides when the outage started or ended.
     pub is_duration_estimated: bool,
     /// Whether the monitor is up but the incident remains open because of flapping.
@@ -51,6 +53,12 @@ pub struct PostMortemData {
 }
 
 impl PostMortemData {
+    /// Returns the events before the resolution. Later events store the incident's worst status
+    /// rather than its latest.
+    fn events_while_open(&self) -> impl Iterator<Item = &Event> {
+        self.events.iter().take_while(|event| event.kind != "resolved")
+    }
+
     fn format_duration(&self, now: Timestamp) -> String {
         let duration = self.resolved_at.unwrap_or(now) - self.started_at;
         format_outage_duration(duration, self.is_duration_estimated)
@@ -174,7 +182,7 @@ fn render_summary(incident: &PostMortemData, now: Timestamp) -> String {
         text += &format!(" Most common error: {}.", escape_inline(cause));
     }
     text += &match incident.started_at - incident.opened_at {
-        below_quorum_for if below_quorum_for > TimeDelta::ZERO => format!(
+        below_quorum_for if below_quorum_for >= TimeDelta::from_secs(1) => format!(
             " Some regions had been failing for {} before quorum was reached",
             format_elapsed(below_quorum_for)
         ),
@@ -210,8 +218,15 @@ fn render_summary(incident: &PostMortemData, now: Timestamp) -> String {
 fn render_timeline(incident: &PostMortemData) -> String {
     let mut text =
         "## Timeline\n\n".to_owned() + &table_header(["Time", "Event", "Status", "What happened"]);
-    for event in &incident.events {
-        let verdict = format!("{}, {}", escape_inline(&event.verdict), escape_inline(&event.scope));
+    let open_count = incident.events_while_open().count();
+    for (index, event) in incident.events.iter().enumerate() {
+        let verdict = if index < open_count {
+            format!("{}, {}", escape_inline(&event.verdict), escape_inline(&event.scope))
+        } else if incident.has_recovered {
+            "up".to_owned()
+        } else {
+            "closed".to_owned()
+        };
         text += &table_row([
             &format_utc_with_seconds(event.at),
             &escape_inline(&event.kind),

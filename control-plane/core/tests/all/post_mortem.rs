@@ -104,6 +104,7 @@ fn incident_with_text(text: &str) -> PostMortemData {
         resolved_at: Some(STARTED_AT + ms(725_000)),
         is_duration_estimated: false,
         is_settling: false,
+        has_recovered: true,
         acknowledged: Some((STARTED_AT + ms(90_000), text.into())),
         events: events_with_text(text),
         evidence: Some(Evidence {
@@ -170,6 +171,8 @@ fn post_mortem_of_resolved_incident_has_all_sections() {
         "checkout acknowledged it after 1m 30s.",
         "| 31 Jan 2026, 12:00:12 UTC | up | local | 8s |",
         "| 31 Jan 2026, 12:00:20 UTC | down | global | 11m 45s |",
+        "| 31 Jan 2026, 12:12:05 UTC | up |  |  |",
+        "| 31 Jan 2026, 12:12:05 UTC | resolved | up | it resolved |",
         "| us | 31 Jan 2026, 12:00:10 UTC | 31 Jan 2026, 12:12:00 UTC | connection refused | checkout |",
         "| 31 Jan 2026, 12:00:25 UTC | opened | on-call | delivered on 31 Jan 2026, 12:00:27 UTC | 7s |",
         "| 31 Jan 2026, 12:00:25 UTC | resolved | on-call | failed: checkout |  |",

@@ -160,7 +160,10 @@ async fn silencing_primary_incident_silences_whole_group() {
         }
         api.notifications_after(TimeDelta::ZERO).await;
         api.silence_incident(api.env.incident_for("first").await.id, 30).await;
-        assert_eq!(api.get("silences").await["items"][0]["matchers"]["monitors"][0], "first");
+        assert_eq!(
+            api.get("silences").await["items"][0]["matchers"]["monitors"],
+            json!(["first", "second"])
+        );
         let dashboard = api.get("board").await;
         let silenced_until = |index: usize| dashboard["items"][index]["held_until"].as_str();
         assert!(

@@ -106,19 +106,22 @@ async fn build_responses(
     let mut flapping_by_incident = flapping::load_statuses(tx, organisation, &incidents).await?;
 
     let to_response = |incident: Incident| {
-        let mut channel_states = delivery_states
+        let best_status = delivery_states
             .get(&incident.id)
-            .into_iter()
-            .flat_map(|by_channel| by_channel.values());
+            .and_then(|by_channel| by_channel.values().max().copied());
         let was_notified = incident.has_legacy_announcement()
-            || channel_states.any(|state| *state == AlertDeliveryStatus::Accepted);
+            || best_status == Some(AlertDeliveryStatus::Accepted);
+        let undelivered = !was_notified
+            && incident.resolved_at.is_none()
+            && best_status == Some(AlertDeliveryStatus::Failed);
         let group = incident.group_id.and_then(|id| groups.get(&id)).map(|group| {
             // Deliveries expire before their incidents do.
             types::GroupReference { notified: group.notified || was_notified, ..group.clone() }
         });
         let flapping = flapping_by_incident.remove(&incident.id);
         let team = owners.remove(&incident.id);
-        types::Incident { flapping, team, ..incident_view(incident, &users, group, was_notified) }
+        let view = incident_view(incident, &users, group, was_notified);
+        types::Incident { flapping, team, undelivered, ..view }
     };
     Ok(incidents.into_iter().map(to_response).collect())
 }
@@ -166,6 +169,7 @@ fn incident_view(
         group,
         paged: incident.paged && was_notified,
         notified: was_notified,
+        undelivered: false,
         flapping: None,
         team: None,
         paths: Vec::new(),

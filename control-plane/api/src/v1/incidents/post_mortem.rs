@@ -12,6 +12,7 @@ use hyperverge_control_core::notification::explain_reason;
 use hyperverge_control_core::post_mortem::{
     self, Comment, DeliveryRecord, Group, Member, PostMortemData, render,
 };
+use hyperverge_control_core::recovery::EndKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::history::{self, IncidentDelivery};
 use hyperverge_control_store::incidents::{self, Event, Incident};
@@ -84,6 +85,7 @@ async fn load_post_mortem_data(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
+        has_recovered: incident.details.end.is_some_and(|end| end.kind == EndKind::Recovered),
         is_duration_estimated: incident.details.is_duration_estimated(),
         is_settling: flapping_by_incident
             .get(&id)

@@ -12,7 +12,6 @@ use axum::response::Response;
 use http::StatusCode;
 use hyperverge_api_types::{self as types, Embedded};
 use hyperverge_control_core::ids::RouteId;
-use hyperverge_control_core::notification::rotation::Override;
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::time_text::format_utc;
@@ -82,8 +81,14 @@ pub(super) fn list_warnings(saved: &Saved<types::Route>, now: Timestamp) -> Vec<
     let handover = handover.or_else(|| {
         let shift = current.filter(|_| is_rescheduled)?;
         let until = format_utc(shift.until?.into());
+        let advice = match &saved.view.rotation {
+            Some(Embedded::Typed(rotation)) if rotation.is_overridden(now) => {
+                "remove the current override, and then add another"
+            }
+            _ => "add an override",
+        };
         Some(format!(
-            "{} stays on call until {until}. To hand over sooner, add an override.",
+            "Channel {} stays on call until {until}. To hand over sooner, {advice}.",
             shift.channel
         ))
     });
@@ -101,8 +106,9 @@ fn describe_kept_overrides(saved: &Saved<types::Route>, now: Timestamp) -> Vec<S
     let overrides = rotation.overrides().iter();
     overrides
         .filter(|entry| is_removed(&entry.channel) && !rotation.has_ended(entry, now))
-        .map(|Override { channel, from, until }| {
-            format!("{channel} still has an override, from {from} until {until}.")
+        .map(|entry| {
+            let period = rotation.describe_period(entry);
+            format!("Channel {} still has an override, {period}.", entry.channel)
         })
         .collect()
 }

@@ -11,6 +11,7 @@ use super::limits::{MAX_FOLLOW_UP_DELAY, MAX_ROTATION_OVERRIDES, MAX_SHIFT_DAYS,
 use super::repeat::{INVALID_TIME_ZONE_MESSAGE, find_time_zone};
 use super::route::validate_channel_names;
 use crate::time::{TimeDelta, Timestamp};
+use crate::time_text::format_utc;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
@@ -165,6 +166,20 @@ impl Rotation {
         instant.display_with_offset(zone.to_offset(instant)).to_string()
     }
 
+    /// Returns `true` if an override is in progress, which rules out another channel's override.
+    pub fn is_overridden(&self, at: Timestamp) -> bool {
+        self.overrides()
+            .iter()
+            .filter_map(|entry| self.period(entry))
+            .any(|span| span.contains(&at))
+    }
+
+    /// Formats the times of an override for a message. Returns an empty string if they are invalid.
+    pub fn describe_period(&self, entry: &Override) -> String {
+        let Some(Range { start, end }) = self.period(entry) else { return String::new() };
+        format!("from {} until {}", format_utc(start), format_utc(end))
+    }
+
     fn period(&self, entry: &Override) -> Option<Range<Timestamp>> {
         Some(self.parse_time(&entry.from)?..self.parse_time(&entry.until)?)
     }
@@ -239,13 +254,13 @@ impl Rotation {
             if period.is_empty() {
                 report("until", "must be later than `from`");
             } else if let Some(position) = periods[..index].iter().position(overlaps) {
-                let Override { channel, from, until } = &overrides[position];
-                let [channel, from, until] =
-                    [channel, from, until].map(|text| excerpt(text, MAX_TIME_BYTES));
-                report(
-                    "from",
-                    &format!("overlaps the override for {channel}, from {from} until {until}"),
+                let other = &overrides[position];
+                let rule = format!(
+                    "overlaps the override for {}, {}; remove or shorten that override first",
+                    excerpt(&other.channel, MAX_TIME_BYTES),
+                    self.describe_period(other)
                 );
+                report("from", &rule);
             }
         }
         problems
