@@ -56,6 +56,7 @@ jobs:
           - secrets
           - seeds
           - servers
+          - small
           - storage
           - timeline
           - tokens

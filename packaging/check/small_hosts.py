@@ -143,6 +143,9 @@ def check_armhf(agent: Path, control_plane: Path) -> None:
 def check_static(agent: Path, control_plane: Path) -> None:
     path = FOLDER / "small-host"
     prepare_root(path, agent, control_plane)
+    # The getrandom crate looks its function up with dlsym, so a static binary uses these devices.
+    (path / "dev").mkdir()
+    run_here("cp", "--archive", "/dev/random", "/dev/urandom", path / "dev")
     check_agent(UnpackedRoot(path, ["chroot", str(path)], []))
 
 

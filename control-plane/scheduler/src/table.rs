@@ -1,8 +1,8 @@
 //! The table of periodic tasks, with the role, period, signal, lease and throttling of each.
 
 use crate::limits::{
-    CONFIRMATION_POLL_INTERVAL, IDLE_CHECK_INTERVAL, IDLE_KEEP_ALIVE_INTERVAL, IDLE_POLL_INTERVAL,
-    KEY_POLL_INTERVAL, STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL,
+    CONFIRMATION_POLL_INTERVAL, IDLE_CHECK_INTERVAL, IDLE_POLL_INTERVAL, KEY_POLL_INTERVAL,
+    STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL,
 };
 use crate::task::{Cooldown, OnStop, Pause, Task, TaskBody, TaskContext};
 use crate::{
@@ -84,7 +84,7 @@ tasks! {
     FALLBACK_TIMELINE = "fallback_timeline" every seconds(5), stateless!(|context| timeline::attach_messages(&context.shared.store)),
         pause: BACKLOG_THROTTLE;
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
-        lease: TimeDelta::from_secs(15), idle_period: IDLE_KEEP_ALIVE_INTERVAL;
+        lease: TimeDelta::from_secs(15);
     /// Decides which notifications to send. Polls frequently, because nothing wakes the task when a
     /// notification becomes due.
     ///

@@ -20,12 +20,12 @@ pub const MAX_LAG: TimeDelta = TimeDelta::from_hours(6);
 pub const POSTGRES_CREDENTIALS_RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a transaction waits for SQLite's write lock.
 pub const SQLITE_WRITE_LOCK_TIMEOUT: Duration = Duration::from_secs(30);
-/// Number of synced changes after which SQLite's WAL is checkpointed as soon as the database is idle.
-pub const SQLITE_COMMITS_PER_CHECKPOINT: u64 = 32;
+/// Number of changed rows after which SQLite's WAL is checkpointed as soon as the database is idle.
+pub const SQLITE_ROWS_PER_CHECKPOINT: u64 = 4_000;
 /// Minimum time between two checkpoints of an idle SQLite database.
 pub const SQLITE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(20);
-/// Number of pages (64 MiB) at which SQLite's WAL is checkpointed, even if the database is busy.
-pub const SQLITE_MAX_WAL_PAGES: u32 = 16_384;
+/// Size at which SQLite's WAL is checkpointed, even if the database is busy.
+pub const SQLITE_MAX_WAL_BYTES: i64 = 64 * 1024 * 1024;
 /// How long SQLite must go without writes before a checkpoint starts.
 pub const SQLITE_CHECKPOINT_IDLE_TIME: Duration = Duration::from_millis(1);
 /// How long an upgrade waits for older control planes to exit.

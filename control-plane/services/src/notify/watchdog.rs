@@ -88,6 +88,8 @@ async fn load_pipeline_health(shared: &Shared) -> Result<PipelineHealth, StoreEr
     let last_success = &shared.metrics.task_last_success_timestamp_seconds;
     let last_success_ms = last_success.with_label_values(&["delivery"]).get() * 1_000.0;
     Ok(PipelineHealth {
+        // An idle scheduler lets its lease expire.
+        has_scheduler: health.has_scheduler || shared.idle.is_idle(),
         outbox_age: clock::wall() - Timestamp::from_millis(last_success_ms as i64),
         ..health
     })

@@ -11,7 +11,7 @@
 //! would keep growing.
 
 use crate::limits::{
-    SQLITE_CHECKPOINT_IDLE_TIME, SQLITE_CHECKPOINT_INTERVAL, SQLITE_COMMITS_PER_CHECKPOINT,
+    SQLITE_CHECKPOINT_IDLE_TIME, SQLITE_CHECKPOINT_INTERVAL, SQLITE_ROWS_PER_CHECKPOINT,
 };
 use hyperverge_control_base::clock;
 use sqlx::SqlitePool;
@@ -26,8 +26,8 @@ use tracing::debug;
 pub(super) struct Checkpointer {
     writer: SqlitePool,
     write_lock: Arc<Mutex<()>>,
-    /// Number of commits since the last checkpoint.
-    commits: AtomicU64,
+    /// Number of rows changed since the last checkpoint.
+    changed_rows: AtomicU64,
     /// The earliest time for the next checkpoint.
     not_before: watch::Sender<Instant>,
 }
@@ -35,33 +35,33 @@ pub(super) struct Checkpointer {
 impl Checkpointer {
     pub(super) fn new(writer: SqlitePool, write_lock: Arc<Mutex<()>>) -> Arc<Self> {
         let not_before = watch::Sender::new(clock::monotonic());
-        Arc::new(Self { writer, write_lock, commits: AtomicU64::new(0), not_before })
+        Arc::new(Self { writer, write_lock, changed_rows: AtomicU64::new(0), not_before })
     }
 
     /// Records a commit. If a checkpoint is due, schedules it to run if the database stays idle.
-    pub(super) fn on_commit(self: Arc<Self>) {
-        let commits = self.commits.fetch_add(1, Ordering::Relaxed) + 1;
-        if !self.is_due(commits, clock::monotonic()) {
+    pub(super) fn on_commit(self: Arc<Self>, rows: u64) {
+        let total_rows = self.changed_rows.fetch_add(rows, Ordering::Relaxed) + rows;
+        if !self.is_due(total_rows, clock::monotonic()) {
             return;
         }
         tokio::spawn(async move {
             tokio::time::sleep(SQLITE_CHECKPOINT_IDLE_TIME).await;
-            if let Err(error) = self.checkpoint_if_idle(commits).await {
+            if let Err(error) = self.checkpoint_if_idle(total_rows).await {
                 debug!(%error, "SQLite WAL checkpoint failed; committed data is still safe in the WAL");
             }
         });
     }
 
-    fn is_due(&self, commits: u64, now: Instant) -> bool {
-        commits >= SQLITE_COMMITS_PER_CHECKPOINT && now >= *self.not_before.borrow()
+    fn is_due(&self, total_rows: u64, now: Instant) -> bool {
+        total_rows >= SQLITE_ROWS_PER_CHECKPOINT && now >= *self.not_before.borrow()
     }
 
-    async fn checkpoint_if_idle(&self, expected_commits: u64) -> Result<(), sqlx::Error> {
-        if self.commits.load(Ordering::Relaxed) != expected_commits {
+    async fn checkpoint_if_idle(&self, expected_rows: u64) -> Result<(), sqlx::Error> {
+        if self.changed_rows.load(Ordering::Relaxed) != expected_rows {
             return Ok(());
         }
         let Ok(_guard) = self.write_lock.try_lock() else { return Ok(()) };
-        self.commits.store(0, Ordering::Relaxed);
+        self.changed_rows.store(0, Ordering::Relaxed);
         self.not_before.send_replace(clock::monotonic() + SQLITE_CHECKPOINT_INTERVAL);
 
         let mut connection = self.writer.acquire().await?;
@@ -80,7 +80,7 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn idle_database_checkpoints_wal_after_enough_commits() {
+    async fn idle_database_checkpoints_wal_after_enough_changes() {
         const MARKER: &str = "written to the log first";
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("log.db");
@@ -90,11 +90,13 @@ mod tests {
         let is_checkpointed =
             || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARKER);
 
-        for number in 0..SQLITE_COMMITS_PER_CHECKPOINT {
-            assert!(!is_checkpointed(), "copied after {number} commits");
+        for half in 0..2 {
+            assert!(!is_checkpointed(), "copied after {half} commits");
             let mut tx = database.begin(super::super::BEGIN_SYNCED).await.unwrap();
-            let insert = "INSERT INTO upkeep (name, position) VALUES ($1, 0)";
-            tx.execute(insert, params![format!("{MARKER} {number}")]).await.unwrap();
+            for number in 0..SQLITE_ROWS_PER_CHECKPOINT / 2 {
+                let insert = "INSERT INTO upkeep (name, position) VALUES ($1, 0)";
+                tx.execute(insert, params![format!("{MARKER} {half} {number}")]).await.unwrap();
+            }
             tx.commit().await.unwrap();
         }
 

@@ -23,7 +23,7 @@ use super::tx_connection::TxConnection;
 use super::value::RowKind;
 use super::{Migrations, Row, StoreError, Value, migrator};
 use crate::job_spool::JobSpool;
-use crate::limits::{SQLITE_MAX_WAL_PAGES, SQLITE_WRITE_LOCK_TIMEOUT};
+use crate::limits::{SQLITE_MAX_WAL_BYTES, SQLITE_WRITE_LOCK_TIMEOUT};
 use futures_util::TryStreamExt;
 use sqlx::error::ErrorKind;
 use sqlx::query::Query;
@@ -31,7 +31,7 @@ use sqlx::sqlite::{
     SqliteArguments, SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions,
     SqliteSynchronous,
 };
-use sqlx::{Arguments, Executor, Sqlite};
+use sqlx::{Arguments, AssertSqlSafe, Executor, Sqlite, SqliteConnection};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +41,9 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 pub(super) const BEGIN_SYNCED: &str = "PRAGMA synchronous = FULL; BEGIN IMMEDIATE";
 pub(super) const BEGIN_UNSYNCED: &str = "PRAGMA synchronous = NORMAL; BEGIN IMMEDIATE";
 
+/// The page size of a new database. Most commits change one row in each of several pages, and every
+/// changed page is written whole, so half of SQLite's default size halves the disk writes.
+const PAGE_BYTES: u32 = 2_048;
 const MAX_READERS: u32 = 8;
 /// A 16 MiB page cache for the writer. A transaction that overflows the cache writes some pages
 /// twice.
@@ -67,8 +70,7 @@ pub(super) struct Transaction {
     conn: TxConnection<Sqlite>,
     // Declared after `conn` so that the write lock is released after the connection is dropped.
     write_guard: Option<(OwnedMutexGuard<()>, Arc<Checkpointer>)>,
-    is_synced: bool,
-    has_changed_rows: bool,
+    changed_rows: u64,
 }
 
 impl Database {
@@ -76,6 +78,7 @@ impl Database {
         let options = SqliteConnectOptions::from_str(url)
             .map_err(StoreError::Open)?
             .create_if_missing(true)
+            .page_size(PAGE_BYTES)
             .journal_mode(SqliteJournalMode::Wal)
             .synchronous(SqliteSynchronous::Full)
             // On macOS, a plain `fsync` doesn't survive a power cut. Other systems ignore this.
@@ -83,7 +86,6 @@ impl Database {
             .busy_timeout(BUSY_TIMEOUT)
             .statement_cache_capacity(STATEMENT_CACHE_SIZE)
             .row_buffer_size(ROW_BUFFER_SIZE)
-            .pragma("wal_autocheckpoint", SQLITE_MAX_WAL_PAGES.to_string())
             .pragma("temp_store", "MEMORY")
             // Zero deleted content when that requires no extra page writes.
             .pragma("secure_delete", "FAST")
@@ -124,8 +126,11 @@ impl Database {
         let pool_options =
             |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
         let writer_options = options.clone().pragma("cache_size", WRITER_CACHE_SIZE);
-        let writer =
-            pool_options(1).connect_with(writer_options).await.map_err(StoreError::Open)?;
+        let writer = pool_options(1)
+            .after_connect(|connection, _| Box::pin(limit_wal_size(connection)))
+            .connect_with(writer_options)
+            .await
+            .map_err(StoreError::Open)?;
         let readers = pool_options(MAX_READERS).connect_lazy_with(options.read_only(true));
 
         let write_lock = Arc::default();
@@ -145,18 +150,12 @@ impl Database {
         let guard = self.acquire_write_lock().await?;
         let conn = TxConnection::new(self.writer.acquire().await?).begin(sql).await?;
         let write_guard = Some((guard, self.checkpointer.clone()));
-        let is_synced = sql == BEGIN_SYNCED;
-        Ok(self.wrap(Transaction { conn, write_guard, is_synced, has_changed_rows: false }))
+        Ok(self.wrap(Transaction { conn, write_guard, changed_rows: 0 }))
     }
 
     pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
         let conn = TxConnection::new(self.readers.acquire().await?).begin("BEGIN").await?;
-        Ok(self.wrap(Transaction {
-            conn,
-            write_guard: None,
-            is_synced: false,
-            has_changed_rows: false,
-        }))
+        Ok(self.wrap(Transaction { conn, write_guard: None, changed_rows: 0 }))
     }
 
     fn wrap(&self, transaction: Transaction) -> Tx {
@@ -167,6 +166,13 @@ impl Database {
         self.readers.close().await;
         self.writer.close().await;
     }
+}
+
+async fn limit_wal_size(connection: &mut SqliteConnection) -> Result<(), sqlx::Error> {
+    let page_bytes: i64 =
+        sqlx::query_scalar("PRAGMA page_size").fetch_one(&mut *connection).await?;
+    let sql = format!("PRAGMA wal_autocheckpoint = {}", SQLITE_MAX_WAL_BYTES / page_bytes);
+    connection.execute(AssertSqlSafe(sql)).await.map(drop)
 }
 
 /// Verifies that SQLite is actually using the durability settings that were requested.
@@ -210,10 +216,7 @@ impl Transaction {
         self.conn.commit().await?;
         if let Some((guard, checkpointer)) = self.write_guard {
             drop(guard);
-            // Signs of life keep changing the same few pages, so they don't hasten a checkpoint.
-            if self.is_synced && self.has_changed_rows {
-                checkpointer.on_commit();
-            }
+            checkpointer.on_commit(self.changed_rows);
         }
         Ok(())
     }
@@ -221,7 +224,7 @@ impl Transaction {
     async fn run(&mut self, query: Query<'_, Sqlite, SqliteArguments>) -> Result<u64, StoreError> {
         let outcome = self.conn.connection().execute(query).await;
         let rows = self.conn.record_result(outcome, is_usable_after)?.rows_affected();
-        self.has_changed_rows |= rows > 0;
+        self.changed_rows += rows;
         Ok(rows)
     }
 }
