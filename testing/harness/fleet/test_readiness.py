@@ -187,7 +187,7 @@ class Readiness(FleetCase):
             ),
             "stricter egress": (
                 self.after_calling(self.reload_config, {"egress.allow": []}),
-                "hook is untested",
+                "pager, phone are untested",
             ),
         }
         self.assert_faults_are_reported(
