@@ -15,7 +15,8 @@ await page.goto(`${BASE}/ui/`);
 await waitForText(`2 of 6 monitors on the host ${sharedHost} are down`);
 
 // The banner and the incident list both date a group from its first incident.
-const members = (await listItems("/incidents")).filter(({ group }) => group);
+const incidents = await listItems("/incidents");
+const members = incidents.filter(({ group }) => group?.summary.includes(sharedHost));
 const firstStart = members.map(({ started_at }) => started_at).sort()[0];
 const sinceText = `since ${firstStart.slice(11, 19)}`;
 await page.locator(".banner", { hasText: sharedHost }).getByText(sinceText).waitFor(WAIT_OPTIONS);
