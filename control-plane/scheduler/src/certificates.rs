@@ -139,10 +139,8 @@ async fn plan_changes(
         };
 
         let (incident, open_incident) = open_incidents.remove(&monitor_id.to_string()).unzip();
-        let regions = warned_monitors
-            .iter()
-            .filter(|monitor| monitor.monitor_id == monitor_id)
-            .flat_map(|monitor| &monitor.regions);
+        let warned = warned_monitors.iter().filter(|monitor| monitor.monitor_id == monitor_id);
+        let regions = warned.flat_map(|monitor| &monitor.regions);
         let own_incidents =
             all_open_incidents.iter().filter(|incident| incident.monitor_id() == Some(monitor_id));
         let input = Input {

@@ -187,7 +187,7 @@ class Readiness(FleetCase):
             ),
             "stricter egress": (
                 self.after_calling(self.reload_config, {"egress.allow": []}),
-                "pager, phone are untested",
+                "hook is untested",
             ),
         }
         self.assert_faults_are_reported(

@@ -89,20 +89,12 @@ impl AlertRouting<'_> {
                 "Add a channel or run `hyperverge channels edit NAME --default`, then send it a test.",
             );
         }
-        let (unverified, disabled): (Vec<_>, Vec<_>) = gaps
-            .channels
-            .into_iter()
-            .partition(|name| self.status(name) == ChannelStatus::Unverified);
-        let mut causes = String::new();
-        for (names, status) in [(unverified, "untested or failing"), (disabled, "disabled")] {
-            match names.as_slice() {
-                [] => {}
-                [name] => causes += &format!("Channel {name} is {status}. "),
-                _ => causes += &format!("Channels {} are {status}. ", format_names(&names)),
-            }
-        }
+        let causes = gaps.channels.iter().map(|name| match self.status(name) {
+            ChannelStatus::Unverified => format!("{name} is untested or failing"),
+            _ => format!("{name} is disabled"),
+        });
         Assessment::not_ready(
-            causes + &effect,
+            format!("Channel {}. {effect}", format_names(causes)),
             "Make sure that each channel is enabled, and test it: `hyperverge channels test NAME`.",
         )
     }
