@@ -24,8 +24,8 @@ pub const SQLITE_WRITE_LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 pub const SQLITE_ROWS_PER_CHECKPOINT: u64 = 4_000;
 /// Minimum time between two checkpoints of an idle SQLite database.
 pub const SQLITE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(20);
-/// Size at which SQLite's WAL is checkpointed, even if the database is busy.
-pub const SQLITE_MAX_WAL_BYTES: i64 = 64 * 1024 * 1024;
+/// Number of pages (64 MiB) at which SQLite's WAL is checkpointed, even if the database is busy.
+pub const SQLITE_MAX_WAL_PAGES: u32 = 16_384;
 /// How long SQLite must go without writes before a checkpoint starts.
 pub const SQLITE_CHECKPOINT_IDLE_TIME: Duration = Duration::from_millis(1);
 /// How long an upgrade waits for older control planes to exit.

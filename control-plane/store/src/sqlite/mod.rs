@@ -1,8 +1,8 @@
 //! The SQLite backend, with one writer connection and a pool of readers.
 //!
 //! The database uses WAL mode with `synchronous=FULL`, so commits are durable before they return.
-//! These settings are applied explicitly and verified at startup, because a SQLite build may have
-//! weaker defaults.
+//! Only `Store::begin_unsynced` lowers that. These settings are applied explicitly and verified at
+//! startup, because a SQLite build may have weaker defaults.
 //!
 //! Writers queue on a mutex, which is fair and avoids `SQLITE_BUSY` errors. Temporary data is kept
 //! in memory, because a container with a read-only root has no temporary directory. The database
@@ -23,7 +23,7 @@ use super::tx_connection::TxConnection;
 use super::value::RowKind;
 use super::{Migrations, Row, StoreError, Value, migrator};
 use crate::job_spool::JobSpool;
-use crate::limits::{SQLITE_MAX_WAL_BYTES, SQLITE_WRITE_LOCK_TIMEOUT};
+use crate::limits::{SQLITE_MAX_WAL_PAGES, SQLITE_WRITE_LOCK_TIMEOUT};
 use futures_util::TryStreamExt;
 use sqlx::error::ErrorKind;
 use sqlx::query::Query;
@@ -31,7 +31,7 @@ use sqlx::sqlite::{
     SqliteArguments, SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions,
     SqliteSynchronous,
 };
-use sqlx::{Arguments, AssertSqlSafe, Executor, Sqlite, SqliteConnection};
+use sqlx::{Arguments, Executor, Sqlite};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,9 +41,6 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 pub(super) const BEGIN_SYNCED: &str = "PRAGMA synchronous = FULL; BEGIN IMMEDIATE";
 pub(super) const BEGIN_UNSYNCED: &str = "PRAGMA synchronous = NORMAL; BEGIN IMMEDIATE";
 
-/// The page size of a new database. Most commits change one row in each of several pages, and every
-/// changed page is written whole, so half of SQLite's default size halves the disk writes.
-const PAGE_BYTES: u32 = 2_048;
 const MAX_READERS: u32 = 8;
 /// A 16 MiB page cache for the writer. A transaction that overflows the cache writes some pages
 /// twice.
@@ -78,7 +75,6 @@ impl Database {
         let options = SqliteConnectOptions::from_str(url)
             .map_err(StoreError::Open)?
             .create_if_missing(true)
-            .page_size(PAGE_BYTES)
             .journal_mode(SqliteJournalMode::Wal)
             .synchronous(SqliteSynchronous::Full)
             // On macOS, a plain `fsync` doesn't survive a power cut. Other systems ignore this.
@@ -86,6 +82,7 @@ impl Database {
             .busy_timeout(BUSY_TIMEOUT)
             .statement_cache_capacity(STATEMENT_CACHE_SIZE)
             .row_buffer_size(ROW_BUFFER_SIZE)
+            .pragma("wal_autocheckpoint", SQLITE_MAX_WAL_PAGES.to_string())
             .pragma("temp_store", "MEMORY")
             // Zero deleted content when that requires no extra page writes.
             .pragma("secure_delete", "FAST")
@@ -126,11 +123,8 @@ impl Database {
         let pool_options =
             |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
         let writer_options = options.clone().pragma("cache_size", WRITER_CACHE_SIZE);
-        let writer = pool_options(1)
-            .after_connect(|connection, _| Box::pin(limit_wal_size(connection)))
-            .connect_with(writer_options)
-            .await
-            .map_err(StoreError::Open)?;
+        let writer =
+            pool_options(1).connect_with(writer_options).await.map_err(StoreError::Open)?;
         let readers = pool_options(MAX_READERS).connect_lazy_with(options.read_only(true));
 
         let write_lock = Arc::default();
@@ -166,13 +160,6 @@ impl Database {
         self.readers.close().await;
         self.writer.close().await;
     }
-}
-
-async fn limit_wal_size(connection: &mut SqliteConnection) -> Result<(), sqlx::Error> {
-    let page_bytes: i64 =
-        sqlx::query_scalar("PRAGMA page_size").fetch_one(&mut *connection).await?;
-    let sql = format!("PRAGMA wal_autocheckpoint = {}", SQLITE_MAX_WAL_BYTES / page_bytes);
-    connection.execute(AssertSqlSafe(sql)).await.map(drop)
 }
 
 /// Verifies that SQLite is actually using the durability settings that were requested.

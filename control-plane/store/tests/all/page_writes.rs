@@ -17,7 +17,7 @@ const MONITORS: usize = 400;
 /// A batch contains every twentieth monitor.
 const BATCH_STRIDE: usize = 20;
 const WAL_HEADER_BYTES: usize = 32;
-const FRAME_HEADER_BYTES: usize = 24;
+const WAL_FRAME_BYTES: usize = 24 + 4_096;
 
 struct TestDatabase {
     store: Store,
@@ -33,11 +33,7 @@ impl TestDatabase {
 
     fn wal_frames(&self) -> BTreeSet<Vec<u8>> {
         let wal = std::fs::read(self.dir.path().join("a.db-wal")).unwrap();
-        let page_bytes = u32::from_be_bytes(wal[8..12].try_into().unwrap()) as usize;
-        wal[WAL_HEADER_BYTES..]
-            .chunks(FRAME_HEADER_BYTES + page_bytes)
-            .map(<[u8]>::to_vec)
-            .collect()
+        wal[WAL_HEADER_BYTES..].chunks(WAL_FRAME_BYTES).map(<[u8]>::to_vec).collect()
     }
 
     async fn commit_and_count_pages(&self, tx: Tx) -> usize {
