@@ -2,4 +2,6 @@
 //!
 //! Run them with `make test-system`.
 
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 mod report_mails;

@@ -61,7 +61,7 @@ fn invariants_hold_for_seeds_186_to_240() {
 
 #[test]
 fn partial_outages_are_notified_once() {
-    for row in hyperverge_sim::partial::run(3..=4).unwrap() {
+    for row in hyperverge_sim::partial::run(1..=2).unwrap() {
         assert!(
             row.delays_ms.len() == 2 && row.noisy_seeds.is_empty() && row.failed_seeds.is_empty(),
             "{row}"
