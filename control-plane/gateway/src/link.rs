@@ -19,7 +19,7 @@
 //! | `contact` | Disconnects agents while the database is unreachable |
 //! | `registry` | Tracks this gateway's sessions |
 //! | `reports` | Writes the heartbeats from all sessions once per second |
-//! | `rounds` | Polls for revocations and new assignment sets once per second |
+//! | `rounds` | Polls for revocations and new assignment sets once per second, unless idle |
 //! | `clock` | Tracks control plane time between database queries |
 //! | `refusal` | Builds the rejections sent to agents |
 //! | `input` | Validates agent-supplied metadata |

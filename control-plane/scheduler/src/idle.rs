@@ -7,7 +7,7 @@ use hyperverge_control_base::roles::Role;
 use hyperverge_control_store::pending_work::{self, PendingWork};
 use hyperverge_control_store::{Dialect, Store, StoreError};
 
-/// Returns `true` if the process hears of all work itself, rather than from other processes.
+/// Returns `true` if the process runs every role on SQLite, so that it creates all work itself.
 pub(crate) fn is_supported(context: &TaskContext) -> bool {
     let roles = [Role::Api, Role::Gateway, Role::Scheduler, Role::Notifier];
     context.shared.store.dialect() == Dialect::Sqlite

@@ -1,7 +1,7 @@
 //! Estimates the database's time between queries.
 //!
 //! Every heartbeat reply includes the database's time, which would take 100 queries per second for
-//! 1,000 agents. Instead, the gateway queries once per second and extrapolates with its monotonic
+//! 1,000 agents. Instead, the gateway queries once per poll and extrapolates with its monotonic
 //! clock.
 
 use hyperverge_control_base::clock;

@@ -10,7 +10,7 @@
 //!
 //! After a restart, a pause or a database outage, missed agent heartbeats are the control plane's
 //! fault. Therefore only heartbeat monitors are evaluated until some gateway has been running for
-//! the grace period. Every gateway records its presence once per second, so this doesn't depend on
+//! the grace period. Every gateway records its presence periodically, so this doesn't depend on
 //! the uptime of the current process.
 //!
 //! While heartbeat writes are blocked by locks, no agent is marked offline, but monitors with stale

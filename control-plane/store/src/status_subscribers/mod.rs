@@ -153,7 +153,7 @@ pub async fn remove(
         .await
 }
 
-/// Returns when an address was last removed from a page, if that was in the past two days.
+/// Returns when a subscriber was last removed from a page. Removals are kept for two days.
 pub async fn find_removal(
     tx: &mut Tx,
     keys: &Keys,

@@ -8,7 +8,7 @@ use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries::{self, Delivery};
 use std::collections::BTreeSet;
 
-/// Wakes the notifier, and returns the deliveries once each has been attempted or the wait is over.
+/// Wakes the notifier, and returns the deliveries after their first attempts or a timeout.
 pub(super) async fn wait_for_attempts(
     api: &Api,
     organisation: OrganisationId,
