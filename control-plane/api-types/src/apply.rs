@@ -8,6 +8,8 @@ use serde_json::Value;
 
 /// Maximum number of names in a resource's `renamed_from`.
 pub const MAX_PREVIOUS_NAMES: usize = 16;
+/// The `revision` of a resource that must not exist yet.
+pub const NEW_REVISION: i64 = 0;
 
 /// A set of resources to create or update.
 // Generic over `R` because the server extracts the resources before parsing the rest of the

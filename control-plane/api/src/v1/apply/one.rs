@@ -9,7 +9,7 @@ use crate::input::JsonBody;
 use crate::resource::{self, Access, Context, Identity, Input, Writable};
 use crate::v1::maintenance_windows::has_expired;
 use http::StatusCode;
-use hyperverge_api_types::Secret;
+use hyperverge_api_types::{NEW_REVISION, Secret};
 use hyperverge_control_core::audit::secret_change;
 use hyperverge_control_services::secrets::SourceValues;
 use hyperverge_control_store::audit::{self, AuditEvent, Changes, Diff, Field};
@@ -97,7 +97,8 @@ pub(super) async fn upsert(
     Ok(outcome)
 }
 
-/// Fails with HTTP 412 if the resource specifies an ID or revision other than the stored one.
+/// Fails with HTTP 412 if the resource specifies an ID or revision other than the stored one, and
+/// with HTTP 409 if it specifies [`NEW_REVISION`] but already exists.
 pub(super) async fn check_revision(
     ctx: &mut Context<'_>,
     run: ApplyRun<'_>,
@@ -116,6 +117,14 @@ pub(super) async fn check_revision(
     if resource.id.is_some() && resource.id != current_id {
         return stale("id", "does not match the ID of the existing resource with this name");
     }
+    if resource.revision == Some(NEW_REVISION) {
+        if current_id.is_none() {
+            return Ok(());
+        }
+        let message = format!("is already used by another {}", kind.info().noun);
+        return Err(Problem::field_conflict("name", message));
+    }
+
     let current_revision = match current_id {
         Some(id) => kind.lock_revision(ctx, id).await?,
         None => None,
