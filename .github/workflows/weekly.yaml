@@ -58,6 +58,7 @@ jobs:
           - servers
           - small
           - storage
+          - terraform
           - timeline
           - tokens
           - twins

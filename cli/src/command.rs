@@ -175,6 +175,10 @@ enum Command {
     /// List and rename the sources, such as Git repositories, that manage resources as code.
     #[command(subcommand)]
     Sources(code::SourcesCommand),
+    /// Install the provider for Terraform and OpenTofu.
+    #[cfg(unix)]
+    #[command(subcommand)]
+    Terraform(crate::terraform::Command),
     /// Sync monitors with Kubernetes, or with Prometheus `file_sd` or `http_sd` targets.
     #[command(subcommand)]
     Discover(discover::Command),
@@ -204,7 +208,10 @@ impl Arguments {
     /// Parses the process's arguments. Prints help or a usage error, and exits, if necessary.
     pub fn from_command_line() -> Self {
         let parse = || -> Result<Self, clap::Error> {
-            let (matches, examples) = syntax::parse(Self::definition(), syntax::arguments())?;
+            let arguments = syntax::arguments();
+            #[cfg(unix)]
+            let arguments = crate::terraform::rewrite_plugin_arguments(arguments);
+            let (matches, examples) = syntax::parse(Self::definition(), arguments)?;
             let verb = matches.subcommand().and_then(|(_, noun)| noun.subcommand_name());
             crate::table::set_command(verb);
             Ok(Self {
@@ -272,6 +279,8 @@ impl Command {
                 Self::Demo(options) => crate::demo::run(options).await,
                 #[cfg(unix)]
                 Self::OneHost(options) => crate::one_host::run(options).await,
+                #[cfg(unix)]
+                Self::Terraform(command) => command.run().await,
                 Self::Login(options) => login::run(options).await,
                 Self::Logout => login::logout().await,
                 Self::Context(command) => contexts::run(command).await,

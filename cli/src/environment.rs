@@ -19,6 +19,13 @@ impl Environment {
         Self::new(&url.to_string_lossy(), &token.to_string_lossy())
     }
 
+    /// Replaces the variables with the settings of Terraform's provider block, where it has any.
+    #[cfg(unix)]
+    pub(crate) fn with_overrides(self, url: &str, token: &str) -> Self {
+        let overrides = Self::new(url, token);
+        Self { url: overrides.url.or(self.url), token: overrides.token.or(self.token) }
+    }
+
     fn new(url: &str, token: &str) -> Self {
         let non_empty = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
         Self { url: non_empty(url), token: non_empty(token) }

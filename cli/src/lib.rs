@@ -48,6 +48,8 @@ pub mod status;
 mod syntax;
 mod table;
 mod teams;
+#[cfg(unix)]
+mod terraform;
 mod times;
 pub mod wait;
 mod watch;

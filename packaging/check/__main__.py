@@ -16,6 +16,7 @@ from apt_and_rpm import RELEASE, Apt, Manager, Rpm
 from emulated import check_arm64
 from goals import check_exposure, check_sizes, check_starts
 from product import CONFIG, OWNER, USERS, Product
+from provider import check_provider
 from root import FOLDER, Root, fail, say
 from small_hosts import check_small_hosts
 
@@ -114,6 +115,7 @@ def check(kind: type[Apt] | type[Rpm], released: pathlib.Path | None) -> None:
         product.wait("the monitor is backed up", SPOOLED_SECONDS, lambda: is_backed_up(product))
         if kind is Apt:
             restore_elsewhere(product)
+            check_provider(product)
         check_exposure(root)
         if IS_OPTIMISED:
             check_starts(product)

@@ -43,11 +43,11 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// Returns all kinds, with referenced kinds first.
-    pub(super) fn all() -> impl Iterator<Item = Self> {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
         Self::VARIANTS.iter().copied()
     }
 
-    pub(super) fn from_name(name: &str) -> Option<Self> {
+    pub(crate) fn from_name(name: &str) -> Option<Self> {
         Self::all().find(|kind| eq_ignore_case_and_separators(kind.name(), name))
     }
 
@@ -60,7 +60,7 @@ impl Kind {
         format!("must be one of {}", Vec::from_iter(Self::all().map(Self::name)).join(", "))
     }
 
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         self.into()
     }
 

@@ -11,7 +11,7 @@ mod plan;
 pub(crate) mod read;
 mod remote;
 pub(crate) mod rules;
-mod schema;
+pub(crate) mod schema;
 mod source;
 mod sources;
 mod spellings;

@@ -30,11 +30,11 @@ use serde_json::Value;
 
 /// The validation errors for one resource.
 #[derive(Default)]
-pub(super) struct ValidationErrors {
+pub(crate) struct ValidationErrors {
     /// Errors for fields that are unknown, missing or can't be parsed.
     pub(super) parse_errors: Vec<FieldProblem>,
     /// The parse errors, plus errors for values that fail validation.
-    pub(super) all_errors: Vec<FieldProblem>,
+    pub(crate) all_errors: Vec<FieldProblem>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -92,7 +92,7 @@ pub(crate) fn to_api_document(kind: Kind, resource: &Value) -> Result<Document, 
     Document::parse(body.to_string().as_bytes())
 }
 
-pub(super) fn validate_resource(kind: Kind, resource: &Value) -> ValidationErrors {
+pub(crate) fn validate_resource(kind: Kind, resource: &Value) -> ValidationErrors {
     let mut document = match to_api_document(kind, resource) {
         Ok(document) => document,
         Err(problem) => {

@@ -8,7 +8,7 @@ use crate::print;
 use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
 
-const OPENAPI: &str = include_str!("../../../docs/openapi.json");
+pub(crate) const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 /// The `$ref` prefixes used by OpenAPI and by JSON Schema, respectively.
 const REF_PREFIXES: (&str, &str) = ("#/components/schemas/", "#/$defs/");
 
