@@ -32,6 +32,9 @@ jobs:
       image: rust:1.100-bookworm
       # Tests create network namespaces, and need an init process to reap orphans.
       options: --privileged --init --shm-size 1g
+      # OpenTofu is installed with the runner's conda.
+      volumes:
+        - /usr/share/miniconda:/usr/share/miniconda
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -40,6 +43,7 @@ jobs:
         with:
           node-version-file: control-plane/console/package.json
           package-manager-cache: false
+      - run: echo /usr/share/miniconda/condabin >>"$GITHUB_PATH"
       - run: scripts/set-up container
       # Only the dependencies are reused, because a checkout changes the modification times of our own files.
       - uses: actions/cache@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
