@@ -30,7 +30,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 pub use canary::{CanaryProblem, find_canary_problems};
-pub use monitors_without_votes::monitors_without_votes;
+pub use monitors_without_votes::{monitors_without_agents, monitors_without_votes};
 pub use placement::AssignmentRejection;
 pub use plan::plan;
 pub use regions::voting_region_names;

@@ -5,7 +5,7 @@
 //! lack data in too many regions. A monitor whose other regions keep it up is listed only once,
 //! when a region loses its agent.
 
-use super::{Agent, Monitor, Plan, PlannerInput, Region, voting_region_names};
+use super::{Agent, Health, Monitor, Plan, PlannerInput, Region, voting_region_names};
 use crate::ids::{MonitorId, RegionId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +34,27 @@ pub fn monitors_without_votes(input: &PlannerInput, plan: &Plan) -> BTreeSet<Mon
         monitor_ids.remove(&paused_monitor.id);
     }
     monitor_ids
+}
+
+/// Returns the enabled monitors that no agent checks once `plan` is applied, and that no alert about
+/// an offline region will cover. For example, their regions' agents were revoked or never connected.
+pub fn monitors_without_agents(input: &PlannerInput, plan: &Plan) -> BTreeSet<MonitorId> {
+    let assignments = PlannedAssignments::new(input, plan);
+    let assigned_ids: BTreeSet<MonitorId> = assignments.assignees.keys().map(|key| key.0).collect();
+    let has_gone_offline = |region: &&Region| {
+        let agents = || input.agents.iter().filter(|agent| agent.region_id == region.id);
+        agents().any(|agent| agent.complete_through.is_some())
+            && agents().all(|agent| agent.health != Health::Healthy)
+    };
+    let offline_regions = Vec::from_iter(input.regions.iter().filter(has_gone_offline));
+
+    let unchecked_monitors = input.monitors.iter().filter(|monitor| {
+        monitor.enabled
+            && !monitor.regions.is_empty()
+            && !assigned_ids.contains(&monitor.id)
+            && !offline_regions.iter().any(|region| monitor.runs_in(region))
+    });
+    unchecked_monitors.map(|monitor| monitor.id).collect()
 }
 
 /// The assignments once the plan is applied.

@@ -121,6 +121,9 @@ impl Finding {
         let most_common = reason_counts
             .into_iter()
             .max_by_key(|(reason, count)| (*count, std::cmp::Reverse(*reason)));
+        if evaluation.regions.is_empty() {
+            return Some("unassigned".to_owned());
+        }
         let fallback_cause =
             (1..evaluation.quorum).contains(&evaluation.voting_regions).then_some(TOO_FEW_REGIONS);
         most_common.map(|(reason, _)| reason).or(fallback_cause).map(str::to_owned)

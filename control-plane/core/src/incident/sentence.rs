@@ -108,6 +108,10 @@ fn region_failure_clause(region: &RegionView) -> String {
 /// Describes the regions without data, for example
 /// `us-east has no agent online, ap-south has not reported yet`.
 fn describe_missing_data(evaluation: &Evaluation) -> String {
+    if evaluation.regions.is_empty() {
+        return "no region has an agent".to_owned();
+    }
+
     // The agent's message identifies the token server or the firewall.
     let is_obstructed = |region: &&RegionView| region.reason.as_deref().is_some_and(is_obstacle);
     let obstructed = evaluation.regions_in(RegionState::Unknown).find(is_obstructed);

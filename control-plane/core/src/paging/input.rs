@@ -366,6 +366,7 @@ impl PagingSnapshot {
         incident.monitor_id().is_some()
             && incident.finding() == Finding::NoData
             && incident.cause.as_deref() != Some(TOO_FEW_REGIONS)
+            && !incident.regions.is_empty()
             && regions_without_data.all(|region| self.offline_regions.contains(&region.region))
     }
 }

@@ -3,8 +3,11 @@
 use super::sets::Signer;
 use super::{PlannerError, input};
 use crate::table::PLANNER;
-use hyperverge_control_core::assignment::{Plan, PlannerInput, monitors_without_votes, plan};
+use hyperverge_control_core::assignment::{
+    Plan, PlannerInput, monitors_without_agents, monitors_without_votes, plan,
+};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
+use hyperverge_control_core::incident::NO_DATA_AFTER;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::shared::Shared;
@@ -43,9 +46,8 @@ impl OrganisationPlanner<'_> {
         let input = input::load(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
         let input = PlannerInput { monitor_count, ..input };
         let draft_plan = plan(&input, now);
-        let unchecked_ids = monitors_without_votes(&input, &draft_plan).into_iter().collect();
         let ids_to_reevaluate =
-            states::find_up_monitors(&mut tx, organisation_id, unchecked_ids).await?;
+            find_unchecked(&mut tx, organisation_id, &input, &draft_plan, now).await?;
         drop(tx);
 
         if draft_plan.is_empty() && ids_to_reevaluate.is_empty() && changed_monitors.is_empty() {
@@ -226,6 +228,25 @@ async fn reset_unreliable_region_states(
     Ok(())
 }
 
+/// Returns the sorted IDs of the monitors that need an evaluation because too few agents check them.
+/// The periodic scan for stale results misses these monitors, because it follows assignments.
+async fn find_unchecked(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    input: &PlannerInput,
+    plan: &Plan,
+    now: Timestamp,
+) -> Result<Vec<MonitorId>, StoreError> {
+    let without_votes = Vec::from_iter(monitors_without_votes(input, plan));
+    let mut ids = states::find_up_monitors(tx, organisation_id, without_votes).await?;
+
+    let without_agents = Vec::from_iter(monitors_without_agents(input, plan));
+    let cutoff = now - NO_DATA_AFTER;
+    ids.extend(states::find_unknown_since(tx, organisation_id, without_agents, cutoff).await?);
+    ids.sort_unstable();
+    Ok(ids)
+}
+
 /// Updates the states of the monitors that the plan affects.
 async fn update_states(
     tx: &mut Tx,
@@ -237,25 +258,22 @@ async fn update_states(
 ) -> Result<EvaluationSummary, StoreError> {
     let changed_ids = changed_monitors_by_agent(plan).into_values().flatten().collect();
     let postponed_ids = states::find_postponed(tx, organisation_id, changed_ids).await?;
-    // These monitors are checked by too few regions. The periodic scan for stale results would
-    // miss them, because "up" is the only state stored for them.
-    let unchecked_ids = monitors_without_votes(input, plan).into_iter().collect();
-    let up_monitor_ids = states::find_up_monitors(tx, organisation_id, unchecked_ids).await?;
+    let unchecked_ids = find_unchecked(tx, organisation_id, input, plan, now).await?;
 
     let continued = plan.to_start.iter().filter(|start| start.check_revision < start.revision);
     let continued_ids = Vec::from_iter(continued.map(|start| start.monitor_id));
 
     // Lock all the monitors at once. Separate batches wouldn't be in ID order, and could deadlock.
     let mut ids =
-        [postponed_ids.as_slice(), up_monitor_ids.as_slice(), continued_ids.as_slice()].concat();
+        [postponed_ids.as_slice(), unchecked_ids.as_slice(), continued_ids.as_slice()].concat();
     ids.extend(plan.to_end.iter().filter(|end| end.agent_distrusted).map(|end| end.monitor_id));
     states::lock_only(tx, organisation_id, ids).await?;
 
     states::carry_over_region_states(tx, organisation_id, continued_ids).await?;
     reset_unreliable_region_states(tx, organisation_id, plan).await?;
     states::request_evaluation(tx, organisation_id, postponed_ids).await?;
-    if up_monitor_ids.is_empty() {
+    if unchecked_ids.is_empty() {
         return Ok(EvaluationSummary::default());
     }
-    evaluation::evaluate(tx, organisation_id, up_monitor_ids, group_wait, now).await
+    evaluation::evaluate(tx, organisation_id, unchecked_ids, group_wait, now).await
 }

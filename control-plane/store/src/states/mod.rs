@@ -39,7 +39,8 @@ pub use rows::{
 };
 pub use stamps::{MonitorFingerprint, load_fingerprints};
 pub use verdicts::{
-    find_up_monitors, load_verdicts, lock, lock_available, lock_only, lock_with_outages,
+    find_unknown_since, find_up_monitors, load_verdicts, lock, lock_available, lock_only,
+    lock_with_outages,
 };
 pub use worst::{Position, Rank, Ranking};
 

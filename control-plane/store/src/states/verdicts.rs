@@ -106,6 +106,20 @@ pub async fn find_up_monitors(
     tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| row.get("monitor_id")).await
 }
 
+/// Returns the given monitors that have been `unknown` since `cutoff` or earlier.
+pub async fn find_unknown_since(
+    tx: &mut Tx,
+    organisation_id: OrganisationId,
+    monitor_ids: Vec<MonitorId>,
+    cutoff: Timestamp,
+) -> Result<Vec<MonitorId>, StoreError> {
+    let sql = crate::in_list_sql!(tx, "SELECT monitor_id FROM monitor_states
+        WHERE organisation_id = $1 AND verdict = 'unknown' AND since <= $3 AND monitor_id ",
+        uuids "$2", "");
+    let values = params![organisation_id, monitor_ids, cutoff];
+    tx.fetch_as(sql, values, |row| row.get("monitor_id")).await
+}
+
 fn monitor_state_from_row(row: &Row) -> Result<MonitorState, StoreError> {
     Ok(from_row!(row => MonitorState {
         get: monitor_id, generation, since, recovered_at;

@@ -130,6 +130,9 @@ fn suggest_action(notice: &Notice) -> Option<String> {
     if !is_about_missing_data(notice) {
         return suggest_removing_regions(notice);
     }
+    if notice.regions.is_empty() && notice.cause.as_deref() == Some("unassigned") {
+        return Some("Enrol an agent.".to_owned());
+    }
     let regions_without_data = notice.regions.iter().filter(|region| region.state == "unknown");
     // If the reason for an agent's absence is known, advice about its network would be misleading.
     let is_explained = |region: &&NoticeRegion| {

@@ -1,0 +1,45 @@
+"""Tests that a monitor which no agent checks is never silent."""
+
+import sqlite3
+from contextlib import closing
+
+from harness.clock import wait_for
+
+from .case import FleetCase
+
+NO_DATA_AFTER_MS = 300_000
+
+
+class NoAgents(FleetCase):
+    def setUp(self):
+        super().setUp()
+        self.database = self.directory / "control-plane.db"
+        self.start_control_plane({"database.url": f"sqlite://{self.database}"})
+
+    def skip_no_data_wait(self):
+        """Backdates the gateway's start and the monitor's state, and has the monitor planned."""
+        with closing(sqlite3.connect(self.database)) as connection, connection:
+            for table in ("presence", "monitor_states"):
+                connection.execute(f"UPDATE {table} SET since = since - {NO_DATA_AFTER_MS}")
+        self.api.call("PATCH", "monitors/shop", {"labels": {"team": "web"}})
+
+    def test_alerts_before_the_first_agent_and_recovers_with_it(self):
+        self.create_monitor("shop")
+        self.skip_no_data_wait()
+        self.wait_for_notification("shop cannot be checked: no region has an agent")
+
+        self.installation.connect_agents(["eu"])
+        self.wait_for_notification('"resolved"')
+
+    def test_alerts_after_the_last_agent_is_revoked(self):
+        self.installation.connect_agents(["eu"])
+        self.create_monitor("shop")
+        wait_for("a verdict", lambda: self.verdict() == "up")
+
+        self.installation.revoke(self.installation.agents["eu"])
+        wait_for("missing data", lambda: self.verdict() == "unknown")
+        self.skip_no_data_wait()
+        self.wait_for_notification("shop cannot be checked")
+
+    def verdict(self):
+        return self.api.call("GET", "monitors/shop")["state"]["verdict"]
