@@ -9,7 +9,7 @@ use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
 
 /// Evaluates the health of every channel, if this process holds the lease.
 pub async fn run_once(shared: &Shared, process_id: ProcessId) -> Result<(), StoreError> {
-    let mut tx = shared.store.begin().await?;
+    let mut tx = shared.store.begin_unsynced().await?;
     if CHANNELS.acquire_lease(&mut tx, process_id).await?.is_none() {
         return Ok(());
     }

@@ -79,7 +79,8 @@ async fn publish_key_state(
         return Ok(());
     }
 
-    let mut tx = shared.store.begin().await?;
+    let store = &shared.store;
+    let mut tx = if is_rotating { store.begin() } else { store.begin_unsynced() }.await?;
     key_holders::upsert(&mut tx, shared.instance_id, &key_state).await?;
     if is_rotating {
         key_holders::promote_ready_keys(&mut tx, &key_state.held).await?;

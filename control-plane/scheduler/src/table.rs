@@ -119,9 +119,9 @@ tasks! {
     SECRETS = "secrets" every seconds(1), worker!(secrets::SecretRefresher),
         on_stop: OnStop::Abandon, idle_period: Duration::ZERO;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
-        lease: TimeDelta::from_secs(15);
+        lease: TimeDelta::from_secs(15), idle_period: IDLE_UPKEEP_PERIOD;
     RETENTION = "retention" every seconds(60), worker!(retention::RetentionWorker),
-        lease: TimeDelta::from_mins(2), idle_period: seconds(300);
+        lease: TimeDelta::from_mins(2), idle_period: IDLE_UPKEEP_PERIOD;
     MONITOR_HOSTS = "monitor_hosts" every seconds(60), stateless!(|context| monitor_hosts::run_once(&context.shared.store)),
         pause: BACKLOG_THROTTLE;
     /// Keeps PostgreSQL's query planner statistics up to date as tables change size.
@@ -131,6 +131,8 @@ tasks! {
 }
 
 const CORRELATOR_PERIOD: Duration = Duration::from_millis(500);
+/// The idle period of tasks that no alert waits for.
+const IDLE_UPKEEP_PERIOD: Duration = seconds(300);
 
 /// Throttles a task that is working through a backlog. The maximum pause must be shorter than the
 /// task's lease.

@@ -312,7 +312,8 @@ impl Store {
     }
 
     /// Like [`Self::begin`], but SQLite commits without waiting for the disk, so a power cut can
-    /// undo the transaction. Use it only for liveness data, such as leases and heartbeats.
+    /// undo the transaction. Use it only for liveness data, such as leases and heartbeats, and for
+    /// work that a task would repeat.
     #[track_caller]
     pub fn begin_unsynced(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
         self.begin_write(sqlite::BEGIN_UNSYNCED)

@@ -1,6 +1,7 @@
 //! Tells whether a SQLite database contains work for the background tasks that sleep in idle mode.
 
 use crate::{StoreError, Tx, params};
+use hyperverge_control_core::liveness;
 use hyperverge_control_core::overload::DELAYED_RESULT_THRESHOLD;
 use hyperverge_control_core::time::TimeDelta;
 
@@ -22,7 +23,8 @@ pub async fn load(tx: &mut Tx, horizon: TimeDelta) -> Result<PendingWork, StoreE
             EXISTS (SELECT 1 FROM region_states)
             OR EXISTS (SELECT 1 FROM agents WHERE state = 'enrolled' AND last_heartbeat_at IS NOT NULL
                 AND (lost_at IS NOT NULL OR discredited_at IS NOT NULL OR settled_at > $1
-                    OR MIN(last_heartbeat_at, COALESCE(complete_through, 0)) NOT BETWEEN $3 AND $2))
+                    OR COALESCE(complete_through, 0) NOT BETWEEN $3 AND $2
+                    OR last_heartbeat_at NOT BETWEEN $4 AND $2))
             OR EXISTS (SELECT 1 FROM page_intents WHERE settled_at IS NULL AND due_at <= $2)
             OR EXISTS (SELECT 1 FROM alert_marks WHERE due_at <= $2)
             OR EXISTS (SELECT 1 FROM deliveries WHERE state = 'pending' AND next_at <= $2)
@@ -39,7 +41,9 @@ pub async fn load(tx: &mut Tx, horizon: TimeDelta) -> Result<PendingWork, StoreE
         FROM pragma_data_version";
 
     let now = tx.now().await?;
-    let values = params![now, now + horizon, now + horizon - DELAYED_RESULT_THRESHOLD];
+    let soon = now + horizon;
+    let heartbeat_timeout = liveness::Settings::default().heartbeat_timeout();
+    let values = params![now, soon, soon - DELAYED_RESULT_THRESHOLD, soon - heartbeat_timeout];
     let row = tx.fetch_optional(SQL, values).await?;
     let row = row.ok_or(StoreError::Database(sqlx::Error::RowNotFound))?;
     Ok(PendingWork {

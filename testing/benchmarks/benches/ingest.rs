@@ -344,6 +344,7 @@ async fn enrol(
             public_key,
             boot: None,
             session_id: None,
+            heartbeat_skew: None,
         },
         next_number: 1,
     }

@@ -64,3 +64,15 @@ class Idle(FleetCase):
         failure, recovery = self.correlator_log()
         self.assertIn("incident_groups", failure["error"])
         self.assertGreater(recovery["failures"], 1)
+
+    def test_heartbeat_shares_the_commit_of_a_batch(self):
+        self.installation.connect_agents(["eu"])
+        self.wait_until_idle()
+
+        def heartbeat_and_batch():
+            with closing(sqlite3.connect(self.database)) as connection:
+                return connection.execute(
+                    "SELECT last_heartbeat_at, (SELECT MAX(received_at) FROM agent_batches) FROM agents"
+                ).fetchone()
+
+        wait_for("a batch that stores a heartbeat", lambda: len(set(heartbeat_and_batch())) == 1)

@@ -131,7 +131,14 @@ async fn try_commit(
     group: &[PendingBatch],
 ) -> Result<Vec<IngestResult>, CommitError> {
     let started_at = clock::monotonic();
-    let mut tx = shared.store.begin().await.map_err(CommitError::Begin)?;
+    // Empty batches are only signs of life. If a power cut undoes them, their numbers are skipped.
+    let is_empty = |pending: &PendingBatch| {
+        let batch = &pending.verified_batch.batch;
+        batch.rows.is_empty() && batch.missed.is_empty()
+    };
+    let store = &shared.store;
+    let begin = if group.iter().all(is_empty) { store.begin_unsynced() } else { store.begin() };
+    let mut tx = begin.await.map_err(CommitError::Begin)?;
     let transaction = async {
         let now = tx.now().await?;
         let mut reports = PendingReports::default();

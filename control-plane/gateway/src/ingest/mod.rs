@@ -50,6 +50,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
+use hyperverge_control_core::time::TimeDelta;
 use verify::VerifiedBatch;
 
 /// The agent that sent a batch. Its identity is derived from its enrolled key, never from the
@@ -64,6 +65,8 @@ pub struct Source {
     pub boot: Option<HostBoot>,
     /// The session in which the batch arrived.
     pub session_id: Option<AgentSessionId>,
+    /// The clock skew of a heartbeat to store with the batch.
+    pub heartbeat_skew: Option<TimeDelta>,
 }
 
 /// The result of storing a batch.

@@ -7,7 +7,7 @@ use super::verify::VerifiedBatch;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::agents::{self, Batch};
+use hyperverge_control_store::agents::{self, Batch, SessionReport};
 use hyperverge_control_store::assignments::{self, AgentAssignment};
 use hyperverge_control_store::results::{self, Origin};
 use hyperverge_control_store::{StoreError, Tx, certificates};
@@ -89,7 +89,19 @@ pub(super) async fn insert_batches(
 
     agents::advance_watermarks(tx, &watermarks, max_timestamp).await?;
     agents::insert_batches(tx, &records, now).await?;
+    let heartbeats = Vec::from_iter(new_batches.iter().filter_map(|(batch, _)| heartbeat(batch)));
+    agents::store_reports(tx, &heartbeats, now).await?;
     Ok(records.into_iter().map(|(_, _, record)| record).collect())
+}
+
+/// Returns the heartbeat that waited for this batch, if any.
+fn heartbeat(VerifiedBatch { source, .. }: &VerifiedBatch) -> Option<SessionReport<'_>> {
+    Some(SessionReport {
+        agent_id: &source.agent_id,
+        session_id: source.session_id?,
+        wall_skew: Some(source.heartbeat_skew?),
+        accepted_version: None,
+    })
 }
 
 /// Returns the time up to which the agent has reported all results.

@@ -76,7 +76,7 @@ impl Divergence {
                 from,
                 to,
                 "some result batches are missing, because the database was restored from a backup \
-                 or the agent lost its buffered results"
+                 or the agent lost its buffered results; after a power cut, only empty ones are"
             );
         }
         if let Some(version) = self.assignments_version {

@@ -30,7 +30,7 @@ use futures_util::stream::FuturesOrdered;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{Fingerprints, KeyChanges};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_core::time::Timestamp;
+use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::agents;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
@@ -62,6 +62,8 @@ pub(super) struct Session<'g> {
     /// agent runs each request only once.
     sent_orders: BTreeSet<Uuid>,
     last_frame_at: Instant,
+    /// The clock skew of a heartbeat that the next batch will store.
+    deferred_heartbeat: Option<TimeDelta>,
 }
 
 type FrameResult = Result<agent_frame::Body, ReadError>;
@@ -96,6 +98,7 @@ impl<'g> Session<'g> {
             trusted_keys: admitted_agent.agent.trusted_keys.clone(),
             sent_orders,
             last_frame_at,
+            deferred_heartbeat: None,
         }
     }
 
@@ -210,7 +213,13 @@ impl<'g> Session<'g> {
     async fn handle_heartbeat(&mut self, heartbeat: &Heartbeat) -> Result<(), CloseReason> {
         let now = self.gateway.clock.now();
         let skew = Timestamp::from_millis(heartbeat.wall_time_ms).saturating_since(now);
-        self.update_report(|report| report.heartbeat_skew = Some(skew));
+        // An idle agent sends batches as often as heartbeats, and a batch's commit rewrites the
+        // agent's row anyway. If no batch took the previous heartbeat, this one doesn't wait.
+        if self.deferred_heartbeat.take().is_none() && self.gateway.shared.idle.is_idle() {
+            self.deferred_heartbeat = Some(skew);
+        } else {
+            self.update_report(|report| report.heartbeat_skew = Some(skew));
+        }
 
         let credit = TOTAL_BACKLOG_CREDITS / self.gateway.registry.len().max(1);
         let reply = HeartbeatReply {
@@ -230,6 +239,7 @@ impl<'g> Session<'g> {
             public_key: self.key,
             boot: self.admitted_agent.boot,
             session_id: Some(self.admitted_agent.session_id),
+            heartbeat_skew: self.deferred_heartbeat.take(),
         };
         let submit: &SubmitFn = &self.gateway.submit_batch;
         self.in_flight.push_back(submit(source, envelope));

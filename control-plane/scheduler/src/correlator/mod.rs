@@ -127,7 +127,7 @@ async fn process_organisation(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let mut tx = shared.store.begin().await?;
+    let mut tx = shared.store.begin_unsynced().await?;
     let process_id = correlator.process_id;
     let lease = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, process_id).await?;
     tx.commit().await?;

@@ -29,7 +29,7 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     let is_learning = shared.settings().latency.learn;
     let started_at = clock::monotonic();
     loop {
-        let mut tx = shared.store.begin().await?;
+        let mut tx = shared.store.begin_unsynced().await?;
         let lease = LATENCY.acquire_lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
         let now = tx.now().await?;

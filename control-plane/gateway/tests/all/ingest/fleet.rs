@@ -125,6 +125,7 @@ impl Fleet {
             public_key,
             boot: None,
             session_id: None,
+            heartbeat_skew: None,
         };
         self.agents.push(TestAgent { key, source, last_batch_number: 0 });
     }
