@@ -49,16 +49,20 @@ pub async fn find_candidates(
     })
 }
 
+/// The first pattern selects the index `monitors_dependents`.
+const SELECT_DEPENDENTS: &str = r#"SELECT id, open_spec FROM monitors
+    WHERE organisation_id = $1 AND open_spec LIKE '%"depends_on"%'
+        AND name <> $2 AND open_spec LIKE $3 ORDER BY name"#;
+
 /// Returns the ID and name of each monitor that depends on the named monitor, ordered by name.
 pub async fn find_dependents(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor: &str,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
-    const SQL: &str = "SELECT id, open_spec FROM monitors
-        WHERE organisation_id = $1 AND name <> $2 AND open_spec LIKE $3 ORDER BY name";
+    let values = params![organisation, monitor, like_pattern(monitor)];
     let mut dependents = Vec::new();
-    for row in &tx.fetch_all(SQL, params![organisation, monitor, like_pattern(monitor)]).await? {
+    for row in &tx.fetch_all(SELECT_DEPENDENTS, values).await? {
         let spec = specs::redacted_from_row(row)?;
         if spec.depends_on.iter().any(|name| name == monitor) {
             dependents.push((row.get("id")?, spec.name));
@@ -72,9 +76,9 @@ pub async fn load_dependencies(
     tx: &mut Tx,
     organisation: OrganisationId,
 ) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
-    const SQL: &str =
-        "SELECT open_spec FROM monitors WHERE organisation_id = $1 AND open_spec LIKE $2";
-    let rows = tx.fetch_all(SQL, params![organisation, like_pattern("depends_on")]).await?;
+    const SQL: &str = r#"SELECT open_spec FROM monitors
+        WHERE organisation_id = $1 AND open_spec LIKE '%"depends_on"%'"#;
+    let rows = tx.fetch_all(SQL, params![organisation]).await?;
     rows.iter()
         .map(|row| specs::redacted_from_row(row).map(|spec| (spec.name, spec.depends_on)))
         .collect()
@@ -140,4 +144,23 @@ pub async fn rename_subject(
     const SQL: &str = "UPDATE incidents SET subject_name = $4
         WHERE organisation_id = $1 AND subject_kind = $2 AND subject_id = $3 AND resolved_at IS NULL";
     tx.execute(SQL, params![organisation, kind.to_string(), id.to_string(), name]).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Store;
+
+    #[tokio::test]
+    async fn search_for_dependents_skips_monitors_without_dependencies() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(&format!("sqlite://{}/db", dir.path().display())).await.unwrap();
+        let mut tx = store.read().await.unwrap();
+
+        let explain = format!("EXPLAIN QUERY PLAN {SELECT_DEPENDENTS}").leak();
+        let rows = tx.fetch_all(explain, params![OrganisationId::nil(), "", ""]).await.unwrap();
+
+        let plan: String = rows[0].get("detail").unwrap();
+        assert!(plan.contains("monitors_dependents"), "{plan}");
+    }
 }
