@@ -30,10 +30,11 @@ pub fn select_headers(
     headers: &[(String, String)],
     is_wanted: impl Fn(&str) -> bool,
 ) -> Vec<ResponseHeader> {
-    let tokens: Vec<&str> =
-        headers.iter().filter_map(|(name, value)| secret_prefix(name, value)).collect();
-    let wanted = headers.iter().filter(|(name, _)| is_wanted(name) && !is_cookie(name));
-    let mut sanitised = wanted.map(|(name, value)| {
+    let wanted =
+        Vec::from_iter(headers.iter().filter(|(name, _)| is_wanted(name) && !is_cookie(name)));
+    let tokens =
+        Vec::from_iter(headers.iter().filter_map(|header| repeated_secret(header, &wanted)));
+    let mut sanitised = wanted.iter().map(|(name, value)| {
         let truncated = truncate_value(value);
         let is_secret = has_secret_name(name)
             || has_credentials(name, &truncated)
@@ -49,11 +50,10 @@ pub fn select_headers(
 /// Returns the cookies and tokens in response headers, which the body or an error message might
 /// repeat.
 pub fn secrets_in_headers(headers: &[(String, String)]) -> impl Iterator<Item = String> {
-    let sensitive_headers = headers.iter().filter(|(name, _)| names::is_secret(name));
-    sensitive_headers
-        .filter_map(|(name, value)| extract_secret(name, value))
-        .filter(|value| is_credential(value))
-        .map(str::to_owned)
+    headers.iter().filter_map(|(name, value)| {
+        let token = possible_token(name, value).filter(|token| is_credential(token))?;
+        (names::is_secret(name) && holds_secret(name)).then(|| token.to_owned())
+    })
 }
 
 fn is_cookie(name: &str) -> bool {
@@ -64,19 +64,32 @@ fn has_secret_name(name: &str) -> bool {
     names::may_be_secret(name) && !SAFE_NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
-/// Returns a prefix of the header's secret, for detecting it in other headers.
-fn secret_prefix<'a>(name: &str, value: &'a str) -> Option<&'a str> {
-    extract_secret(name, value)
-        .map(|secret| &secret[..secret.floor_char_boundary(MIN_FRAGMENT_BYTES)])
+/// Returns a prefix of the header's secret, if one of the `wanted` headers may repeat it. The name is
+/// classified last, because that is slow and every check gets here.
+fn repeated_secret<'a>(
+    (name, value): &'a (String, String),
+    wanted: &[&(String, String)],
+) -> Option<&'a str> {
+    let token = possible_token(name, value)?;
+    let prefix = &token[..token.floor_char_boundary(MIN_FRAGMENT_BYTES)];
+    let is_repeated = wanted.iter().any(|(other_name, other_value)| {
+        other_name != name && search_window(other_value, MAX_DETAIL_TEXT_BYTES).contains(prefix)
+    });
+    (is_repeated && holds_secret(name)).then_some(prefix)
 }
 
-fn extract_secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
-    let secret = if is_cookie(name) {
+fn holds_secret(name: &str) -> bool {
+    is_cookie(name) || has_secret_name(name)
+}
+
+/// Returns the part of a header's value that would be its secret, if it is long enough.
+fn possible_token<'a>(name: &str, value: &'a str) -> Option<&'a str> {
+    let token = if is_cookie(name) {
         value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"'])
     } else {
-        has_secret_name(name).then_some(value)?
+        value
     };
-    (secret.len() >= MIN_TOKEN_BYTES).then_some(secret)
+    (token.len() >= MIN_TOKEN_BYTES).then_some(token)
 }
 
 /// Returns enough of `value` to match any secret prefix that starts within its first `kept_len`
