@@ -17,11 +17,13 @@ class NoAgents(FleetCase):
         self.start_control_plane({"database.url": f"sqlite://{self.database}"})
 
     def skip_no_data_wait(self):
-        """Backdates the gateway's start and the monitor's state, and has the monitor planned."""
+        """Backdates the gateway's start and the monitors' states, and has the monitors planned."""
         with closing(sqlite3.connect(self.database)) as connection, connection:
             for table in ("presence", "monitor_states"):
                 connection.execute(f"UPDATE {table} SET since = since - {NO_DATA_AFTER_MS}")
-        self.api.call("PATCH", "monitors/shop", {"labels": {"team": "web"}})
+        ids = [monitor["id"] for monitor in self.api.items("monitors")]
+        change = {"labels": {"team": "web"}}
+        self.api.call("PATCH", "monitors", {"select": {"ids": ids}, "change": change})
 
     def test_alerts_before_the_first_agent_and_recovers_with_it(self):
         self.create_monitor("shop")
@@ -40,6 +42,12 @@ class NoAgents(FleetCase):
         wait_for("missing data", lambda: self.verdict() == "unknown")
         self.skip_no_data_wait()
         self.wait_for_notification("shop cannot be checked")
+
+    def test_group_does_not_blame_the_targets(self):
+        for name in ("shop", "blog"):
+            self.create_monitor(name)
+        self.skip_no_data_wait()
+        self.wait_for_notification(f"2 monitors on the host {self.host} cannot be checked")
 
     def verdict(self):
         return self.api.call("GET", "monitors/shop")["state"]["verdict"]

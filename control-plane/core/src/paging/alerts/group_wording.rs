@@ -6,7 +6,7 @@ use super::{AlertSnapshot, Reconciler};
 use crate::correlation::CHALLENGE_REASON;
 use crate::correlation::Verdict;
 use crate::ids::IncidentId;
-use crate::incident::Incident;
+use crate::incident::{Finding, Incident};
 use crate::notification::limits::{MAX_NOTICE_ERRORS, MAX_NOTICE_MEMBERS};
 use crate::notification::{Notice, NoticeGroup, NoticeKind, NoticeMember};
 use crate::paging::grouping::cause::{format_dependants, group_verdict};
@@ -297,7 +297,10 @@ fn title_and_summary(
     let verdict = group_verdict(
         !is_outage,
         members.iter().all(|incident| incident.verdict == Verdict::Degraded),
-        members.iter().all(|incident| incident.cause.as_deref() == Some(CHALLENGE_REASON)),
+        members.iter().all(|incident| {
+            incident.finding() == Finding::NoData
+                || incident.cause.as_deref() == Some(CHALLENGE_REASON)
+        }),
     );
     let is_region_implicated = members.iter().any(|incident| {
         snapshot

@@ -436,12 +436,12 @@ pub(crate) fn start_sort_key(candidate: &Candidate) -> (Timestamp, IncidentId) {
 pub(crate) fn group_verdict(
     low_priority: bool,
     all_degraded: bool,
-    all_challenged: bool,
+    all_without_data: bool,
 ) -> Verdict {
     match low_priority {
         false => Verdict::Down,
         true if all_degraded => Verdict::Degraded,
-        true if all_challenged => Verdict::Unknown,
+        true if all_without_data => Verdict::Unknown,
         true => Verdict::Up,
     }
 }

@@ -52,7 +52,7 @@ impl Planner<'_> {
                 cause::group_verdict(
                     low_priority,
                     candidates().all(|(_, member)| member.is_degraded()),
-                    candidates().all(|(_, member)| member.attributes.is_challenged),
+                    candidates().all(|(_, member)| member.has_no_data()),
                 ),
                 candidates().any(|(_, member)| !member.attributes.are_regions_unverified),
             ),

@@ -18,6 +18,12 @@ impl Candidate {
         is_warning && !self.paged && !self.resolved
     }
 
+    /// Returns `true` if the monitor can't be checked, and no region reports a failure.
+    pub(crate) fn has_no_data(&self) -> bool {
+        let is_open_warning = !self.paged && !self.resolved && !self.attributes.is_unconfirmed;
+        self.attributes.is_challenged || (self.verdict == Verdict::Unknown && is_open_warning)
+    }
+
     pub(crate) fn is_certificate_warning(&self) -> bool {
         // Certificate warnings are the only candidates that have a certificate but no host.
         self.attributes.certificate.is_some() && self.attributes.host.is_none()
