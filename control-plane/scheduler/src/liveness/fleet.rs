@@ -54,8 +54,13 @@ pub(super) async fn run_once(
         EvaluationSummary { opened_scopes: vec![Scope::Regional], ..EvaluationSummary::default() }
             .record_metrics(&shared.metrics);
     }
+    for (agent, _) in &plan.lost_agents {
+        info!(agent, "an agent is offline");
+    }
+    for agent in &plan.reconnected_agents {
+        info!(agent, "an agent is online again");
+    }
     if !plan.lost_agents.is_empty() || !plan.reconnected_agents.is_empty() {
-        info!(lost = ?plan.lost_agents, found = ?plan.reconnected_agents, "agent status changed");
         shared.wake_signals.planner.notify_one();
     }
     Ok(())
