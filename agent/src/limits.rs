@@ -56,6 +56,8 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 pub const INITIAL_RECONNECT_DELAY: Duration = Duration::from_millis(200);
 /// Maximum reconnect backoff.
 pub const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(15);
+/// A lasting failure to connect is logged once in this many attempts, or about every ten minutes.
+pub const CONNECT_FAILURES_PER_LOG_LINE: u64 = 50;
 /// Delay before reconnecting after the control plane has rejected this agent.
 pub const REJECTED_RETRY_DELAY: Duration = Duration::from_secs(300);
 

@@ -73,6 +73,8 @@ pub struct LinkTask {
     /// Boot clock time at which the frame being handled arrived.
     pub(super) frame_received_us: i64,
     pub(super) backoff: ReconnectBackoff,
+    /// Consecutive failed attempts to connect.
+    connect_failures: u64,
     pub(super) handover_requests: mpsc::Receiver<oneshot::Sender<bool>>,
     /// Where to send the control plane's reply after this agent has reported that it is shutting
     /// down.
@@ -117,6 +119,7 @@ impl LinkTask {
             fallback: context.fallback,
             frame_received_us: 0,
             backoff: ReconnectBackoff::default(),
+            connect_failures: 0,
             handover_requests: context.handover_requests,
             handover_reply: None,
         }
@@ -153,6 +156,8 @@ impl LinkTask {
                 },
             };
 
+            self.connect_failures =
+                if connect_result.is_ok() { 0 } else { self.connect_failures + 1 };
             let mut min_delay = Duration::ZERO;
             match connect_result {
                 Ok(link) => match self.run_session(link, &stop).await {
@@ -243,11 +248,14 @@ impl LinkTask {
     }
 
     fn report_connect_error(&self, error: &ConnectError) {
-        if error.has_pin_mismatch() {
-            error!(%error, "the control plane's key does not match this agent's enrolment")
-        } else {
-            warn!(%error, "cannot connect to the control plane")
+        let text = Some(error.to_string());
+        let is_new = std::mem::replace(&mut self.status.link().last_error, text.clone()) != text;
+        let failures = self.connect_failures;
+        let is_due = failures % limits::CONNECT_FAILURES_PER_LOG_LINE == 1;
+        if error.has_pin_mismatch() && (is_new || is_due) {
+            error!(%error, failures, "the control plane's key does not match this agent's enrolment");
+        } else if is_due {
+            warn!(%error, failures, "cannot connect to the control plane");
         }
-        self.status.link().last_error = Some(error.to_string());
     }
 }
