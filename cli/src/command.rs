@@ -199,6 +199,25 @@ enum Command {
     Man { folder: PathBuf },
 }
 
+/// Sets what new clients trust. The arguments default to their environment variables.
+pub(crate) fn select_certificates(
+    ca_file: Option<PathBuf>,
+    fingerprint: Option<hyperverge_trust::Fingerprint>,
+) -> anyhow::Result<()> {
+    let env_ca_file = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
+    if let Some(file) = ca_file.or_else(|| env_ca_file.map(PathBuf::from)) {
+        client::trust_ca_file(&file)?;
+    }
+
+    let env_fingerprint = std::env::var(FINGERPRINT_VARIABLE).ok().filter(|text| !text.is_empty());
+    match (fingerprint, env_fingerprint) {
+        (Some(fingerprint), _) => client::pin::select(fingerprint),
+        (None, Some(text)) => client::pin::select(text.parse().context(FINGERPRINT_VARIABLE)?),
+        (None, None) => {}
+    }
+    Ok(())
+}
+
 impl Arguments {
     /// Returns the command tree, including aliases and examples.
     pub(crate) fn definition() -> clap::Command {
@@ -226,18 +245,12 @@ impl Arguments {
 
     /// Runs the selected subcommand and returns its exit code.
     pub async fn run(self) -> anyhow::Result<ExitCode> {
-        let env_ca_file = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
-        if let Some(file) = self.ca_file.or_else(|| env_ca_file.map(PathBuf::from)) {
-            client::trust_ca_file(&file)?;
+        // Terraform hides errors before the handshake, so the provider reads its settings later.
+        #[cfg(unix)]
+        if let Command::Terraform(command) = self.command {
+            return command.run().await.map(|()| ExitCode::SUCCESS);
         }
-
-        let env_fingerprint =
-            std::env::var(FINGERPRINT_VARIABLE).ok().filter(|text| !text.is_empty());
-        match (self.fingerprint, env_fingerprint) {
-            (Some(fingerprint), _) => client::pin::select(fingerprint),
-            (None, Some(text)) => client::pin::select(text.parse().context(FINGERPRINT_VARIABLE)?),
-            (None, None) => {}
-        }
+        select_certificates(self.ca_file, self.fingerprint)?;
 
         let env_context = std::env::var(CONTEXT_VARIABLE).ok().filter(|name| !name.is_empty());
         match (self.context, env_context) {

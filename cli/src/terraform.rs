@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_platform::atomic_file;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_terraform::{self as provider, ApiError, Backend, Server};
-use reqwest::Method;
+use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -100,6 +100,7 @@ async fn serve() -> Result<()> {
 impl Backend for Client {
     /// Never uses the saved session, so that `context use` can't redirect a plan to another installation.
     fn connect(url: &str, token: &str) -> Result<Self> {
+        crate::command::select_certificates(None, None)?;
         Environment::read().with_overrides(url, token).token_client()?.context(
             "set HYPERVERGE_URL and HYPERVERGE_TOKEN, or `url` and `token` in the provider block",
         )
@@ -134,12 +135,29 @@ impl Backend for Client {
 
 fn to_api_error(error: ClientError) -> ApiError {
     match error {
-        // A proxy's own HTTP 404 must not remove a resource from the state.
+        // Only the API's own problem, such as "monitor not found", means that a resource is gone.
+        ClientError::Problem { status: StatusCode::NOT_FOUND, ref detail, .. }
+            if !detail.contains(" not found") =>
+        {
+            ApiError::Failed(format!(
+                "{error}; check the control plane's URL, which must not end with /api/v1"
+            ))
+        }
+        ClientError::Problem { status: status @ StatusCode::UNAUTHORIZED, .. } => {
+            let detail = "the token is invalid, expired or revoked; check HYPERVERGE_TOKEN, or `token` in the provider block";
+            ApiError::Rejected { status, detail: detail.to_owned(), errors: Vec::new() }
+        }
         ClientError::Problem { status, detail, errors, title: Some(title), .. }
             if status.is_client_error() && title != format!("HTTP {status}") =>
         {
             ApiError::Rejected { status, detail, errors }
         }
-        other => ApiError::Failed(format!("{:#}", anyhow::Error::from(other))),
+        other => ApiError::Failed(
+            // The provider has no flags or saved session.
+            format!("{:#}", anyhow::Error::from(other))
+                .replace("--ca-file", "HYPERVERGE_CA_FILE")
+                .replace("--fingerprint", "HYPERVERGE_FINGERPRINT")
+                .replace(". If it has changed, run `hyperverge login` again", ""),
+        ),
     }
 }

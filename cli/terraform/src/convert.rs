@@ -146,6 +146,26 @@ fn from_api(value_type: &Type, value: &Value) -> Value {
     }
 }
 
+/// Returns an attribute's state with null in place of every sensitive value.
+pub(crate) fn without_secrets(attribute: &Attribute, value: &Value) -> Value {
+    if attribute.is_sensitive {
+        return Value::Null;
+    }
+    match (attribute.value_type.attributes(), value) {
+        (Some(_), Value::Array(items)) => {
+            items.iter().map(|item| without_secrets(attribute, item)).collect()
+        }
+        (Some(nested), Value::Object(fields)) => fields
+            .iter()
+            .map(|(name, value)| match nested.get(name) {
+                Some(field) => (name, without_secrets(field, value)),
+                None => (name, value.clone()),
+            })
+            .collect(),
+        _ => value.clone(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

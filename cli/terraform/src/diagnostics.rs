@@ -17,16 +17,20 @@ impl Diagnostic {
 
     /// `problem` refers to a field of a resource in `POST /apply`.
     pub(crate) fn invalid_value(attributes: &Attributes, problem: &FieldProblem) -> Self {
-        let field = problem.field.strip_prefix("resources[0]").unwrap_or(&problem.field);
-        let field = field.trim_start_matches('.');
-        let (first, rest) = field.split_at(field.find(['.', '[']).unwrap_or(field.len()));
-        let first = if first == "type" { "kind" } else { attribute_name(first) };
-
+        let (first, rest) = split_path(problem);
         // With the path of a nested attribute, OpenTofu points to the whole resource instead.
         let attribute = attributes.contains_key(first).then(|| AttributePath::top_level(first));
         let detail = format!("{first}{rest} {}", problem.rule).trim().to_owned();
         Self { attribute, ..Self::error("Invalid value", detail) }
     }
+}
+
+/// Returns the top-level attribute that `problem` refers to, and the rest of its path.
+pub(crate) fn split_path(problem: &FieldProblem) -> (&str, &str) {
+    let field = problem.field.strip_prefix("resources[0]").unwrap_or(&problem.field);
+    let field = field.trim_start_matches('.');
+    let (first, rest) = field.split_at(field.find(['.', '[']).unwrap_or(field.len()));
+    (if first == "type" { "kind" } else { attribute_name(first) }, rest)
 }
 
 pub(crate) fn from_api_error(attributes: &Attributes, error: &ApiError) -> Vec<Diagnostic> {

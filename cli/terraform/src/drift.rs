@@ -1,14 +1,11 @@
 //! Finds what changed outside Terraform by comparing two responses, and copies it into the state.
 
-use crate::convert::attribute_state;
-use crate::exceptions::{ROTATION_OVERRIDES, SIGNING_SECRET};
-use crate::schema::{Attribute, Attributes, ResourceType, Role, Type};
+use crate::convert::{attribute_state, without_secrets};
+use crate::exceptions::{CHANGED_OUTSIDE, ROTATION_OVERRIDES};
+use crate::schema::{Attributes, Role, Type};
 use hyperverge_protocol::redaction::fields::MARKER;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-
-/// The start of a reference to a named secret, once spaces are removed.
-const SECRET_REFERENCE: &str = "{{secret.";
 
 /// The parts of a response that change only with an edit. Secrets are redacted.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -19,10 +16,13 @@ pub(crate) struct Snapshot {
     pub settings: Value,
     /// Whether this is a maintenance window that has ended.
     pub is_expired: bool,
-    /// When a named secret's value was last set by a user.
-    value_changed_at: Value,
+    /// Whether this is a named secret that a monitor or channel uses.
+    #[serde(default)]
+    pub is_in_use: bool,
+    /// When a user last set a named secret's value or a page's password.
+    pub value_changed_at: Value,
     /// Identifies a webhook's signing secret.
-    public_key: Value,
+    pub public_key: Value,
 }
 
 impl Snapshot {
@@ -43,7 +43,8 @@ impl Snapshot {
             revision: response["revision"].as_i64().unwrap_or_default(),
             settings: Value::Object(settings),
             is_expired: response["state"] == "expired",
-            value_changed_at: json!(value_changed_at),
+            is_in_use: response["uses"].as_i64() > Some(0),
+            value_changed_at: json!(value_changed_at.or(response.get("password_changed_at"))),
             public_key: response["public_key"].clone(),
         }
     }
@@ -55,94 +56,82 @@ impl Snapshot {
 
 /// The same object in three versions.
 #[derive(Clone, Copy)]
-struct Versions<'a> {
-    old: &'a Value,
-    new: &'a Value,
+pub(crate) struct Versions<'a> {
+    pub old: &'a Value,
+    pub new: &'a Value,
     /// `new` without its default values.
-    minimal: &'a Value,
+    pub minimal: &'a Value,
 }
 
-/// Updates `state` with the differences between `old` and `new`. `minimal` is `new` without defaults.
-///
-/// Returns `true` if there is a difference that the state doesn't show.
-pub(crate) fn merge(
-    resource_type: &ResourceType,
-    state: &mut Value,
-    old: &Snapshot,
-    new: &Snapshot,
-    minimal: &Value,
-) -> bool {
-    let ResourceType { kind, attributes } = resource_type;
-    if old.public_key != new.public_key {
-        state[SIGNING_SECRET] = Value::Null;
-    }
-    let versions = Versions { old: &old.settings, new: &new.settings, minimal };
-    merge_object(attributes, state, versions, kind.name) || has_changed_secret(old, new)
+/// What two responses don't show about their difference.
+pub(crate) struct Drift {
+    /// Whether a redacted value was replaced. The API doesn't say which.
+    pub has_changed_secret: bool,
+    /// Whether secrets that aren't in the state stay out of it.
+    pub is_imported: bool,
 }
 
-fn has_changed_secret(old: &Snapshot, new: &Snapshot) -> bool {
-    if !new.value_changed_at.is_null() {
-        return old.value_changed_at != new.value_changed_at;
-    }
-    // A new revision without a visible change means that a redacted value has changed, unless it
-    // comes from rotating a signing secret or a referenced named secret.
-    let text = new.settings.to_string().replace(' ', "");
-    old.revision != new.revision
-        && old.settings == new.settings
-        && old.public_key == new.public_key
-        && text.contains(MARKER)
-        && !text.contains(SECRET_REFERENCE)
-}
+impl Drift {
+    /// Updates `state` with the differences between the versions of the object at `path`.
+    ///
+    /// Every difference must change the state, because that is all that `ignore_changes` sees.
+    pub(crate) fn merge(
+        &self,
+        attributes: &Attributes,
+        state: &mut Value,
+        Versions { old, new, minimal }: Versions<'_>,
+        path: &str,
+    ) {
+        let is_nested = path.contains('.');
+        for (name, attribute) in attributes {
+            let Role::Field(field) = &attribute.role else { continue };
+            let versions =
+                Versions { old: &old[field], new: &new[field], minimal: &minimal[field] };
+            let path = format!("{path}.{field}");
+            let value = &mut state[name];
+            let is_changed = versions.old != versions.new
+                || (self.has_changed_secret && versions.new.to_string().contains(MARKER));
+            let is_unmanaged =
+                path == ROTATION_OVERRIDES || (self.is_imported && attribute.is_sensitive);
+            if !is_changed || (is_unmanaged && value.is_null()) {
+                continue;
+            }
 
-fn merge_object(
-    attributes: &Attributes,
-    state: &mut Value,
-    Versions { old, new, minimal }: Versions<'_>,
-    path: &str,
-) -> bool {
-    let mut has_hidden_drift = false;
-    for (name, attribute) in attributes {
-        let Role::Field(field) = &attribute.role else { continue };
-        let versions = Versions { old: &old[field], new: &new[field], minimal: &minimal[field] };
-        let path = format!("{path}.{field}");
-        let value = &mut state[name];
-        if versions.old == versions.new || (path == ROTATION_OVERRIDES && value.is_null()) {
-            continue;
-        }
+            let has_secret = without_secrets(attribute, value) != *value && *value != MARKER;
+            let are_objects = versions.old.is_object() && versions.new.is_object();
+            if let Type::Object(nested) = &attribute.value_type
+                && value.is_object()
+                && (are_objects || has_secret)
+            {
+                self.merge(nested, value, versions, &path);
+                continue;
+            }
 
-        let are_objects = value.is_object() && versions.old.is_object() && versions.new.is_object();
-        if are_objects && let Type::Object(nested) = &attribute.value_type {
-            has_hidden_drift |= merge_object(nested, value, versions, &path);
-        } else if contains_secret(attribute, value) || versions.old.to_string().contains(MARKER) {
-            // Terraform logs the previous value of every nested attribute that a refresh changes.
-            has_hidden_drift = true;
-        } else {
             // Show the actual value of a configured attribute, even if it is now the default.
             let shows_default = !value.is_null() && !value.is_object();
             let actual = attribute_state(attribute, if shows_default { new } else { minimal });
             // The API moves some values to another field, such as `certificate_days = "20%"`.
-            has_hidden_drift |= actual.is_null() && value.is_null() && !versions.old.is_null();
-            *value = actual;
+            let was_moved = actual.is_null() && value.is_null() && !versions.old.is_null();
+            // Terraform logs the previous value of every nested attribute that a refresh changes.
+            if was_moved || (has_secret && is_nested) {
+                mark(state, name);
+            } else if self.is_imported && !attribute.is_sensitive {
+                *value = without_secrets(attribute, &actual);
+            } else {
+                *value = actual;
+            }
         }
     }
-    has_hidden_drift
 }
 
-fn contains_secret(attribute: &Attribute, value: &Value) -> bool {
-    !value.is_null() && (attribute.is_sensitive || has_nested_secret(&attribute.value_type, value))
-}
-
-fn has_nested_secret(value_type: &Type, value: &Value) -> bool {
-    match (value_type, value) {
-        (Type::Object(attributes), _) => {
-            attributes.iter().any(|(name, attribute)| contains_secret(attribute, &value[name]))
-        }
-        (Type::List(element), Value::Array(items)) => {
-            items.iter().any(|item| has_nested_secret(element, item))
-        }
-        (Type::Map(element), Value::Object(entries)) => {
-            entries.values().any(|entry| has_nested_secret(element, entry))
-        }
-        _ => false,
+fn mark(object: &mut Value, name: &str) {
+    if !is_marked(object, name) {
+        let names = object[CHANGED_OUTSIDE].as_array().into_iter().flatten().cloned();
+        object[CHANGED_OUTSIDE] = names.chain([json!(name)]).collect();
     }
+}
+
+/// Returns `true` if the state of this attribute of `object` isn't its stored value.
+pub(crate) fn is_marked(object: &Value, name: &str) -> bool {
+    object[CHANGED_OUTSIDE].as_array().is_some_and(|names| names.contains(&json!(name)))
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 pub(crate) const SECRET: &str = "Secret";
 pub(crate) const CHANNEL: &str = "Channel";
 pub(crate) const MONITOR: &str = "Monitor";
+pub(crate) const PAGE: &str = "StatusPage";
 pub(crate) const WINDOW: &str = "MaintenanceWindow";
 
 pub(crate) const ID: &str = "id";
@@ -14,6 +15,7 @@ pub(crate) const REVISION: &str = "revision";
 pub(crate) const PING_URL: &str = "ping_url";
 pub(crate) const SIGNING_SECRET: &str = "signing_secret";
 pub(crate) const VALUE_VERSION: &str = "value_version";
+pub(crate) const CHANGED_OUTSIDE: &str = "changed_outside";
 
 /// Request fields that the provider sets itself.
 pub(crate) const INTERNAL_FIELDS: [&str; 3] = [ID, REVISION, "remove_password"];

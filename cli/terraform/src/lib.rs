@@ -8,7 +8,7 @@
 //! API normalises values, so `60s` returns as `1m` and a secret as `__redacted__`. Comparing such a
 //! response with the configuration would give a plan that never becomes empty. The provider instead
 //! saves the response to each write in Terraform's private state, and `drift` compares later
-//! responses with that one.
+//! responses with that one. `update` then adds only the planned differences to the stored resource.
 //!
 //! A call passes through `server` (gRPC), `provider` (the plugin protocol) and `remote` (the API).
 
@@ -27,6 +27,7 @@ mod remote;
 mod resource;
 mod schema;
 mod server;
+mod update;
 
 pub use backend::{ApiError, Backend, Kind};
 pub use server::Server;

@@ -8,3 +8,5 @@ pub(crate) const MAX_REQUEST_BYTES: usize = 32 * 1024 * 1024;
 pub(crate) const MAX_SCHEMA_DEPTH: usize = 16;
 /// How often the provider checks that Terraform is still running.
 pub(crate) const PARENT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum number of edits that are searched for a changed secret, which is one page.
+pub(crate) const MAX_EDITS: usize = 200;

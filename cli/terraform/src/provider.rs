@@ -1,16 +1,17 @@
 //! Implements the calls of Terraform's plugin protocol 6.
 
 use crate::backend::{ApiError, Backend, Kind};
-use crate::convert::{is_known, to_request, unpacked_json};
-use crate::diagnostics::from_api_error;
+use crate::convert::{is_known, unpacked_json};
+use crate::diagnostics::{from_api_error, split_path};
+use crate::exceptions::SIGNING_SECRET;
 use crate::messages::{
     ApplyResponse, ChangeRequest, ConfigureRequest, Diagnostic, DiagnosticsResponse, Encoded,
-    ImportRequest, ImportResponse, ImportedResource, ReadRequest, ReadResponse, SchemaResponse,
-    UpgradeRequest, ValidateRequest,
+    ImportRequest, ImportResponse, ImportedResource, PlanResponse, ReadRequest, ReadResponse,
+    SchemaResponse, UpgradeRequest, ValidateRequest,
 };
-use crate::plan::plan;
-use crate::remote::{Remote, to_apply_format};
-use crate::resource::{Instance, Private, Resource};
+use crate::plan::{plan, validate};
+use crate::remote::Remote;
+use crate::resource::{Instance, Resource};
 use crate::schema::{self, Attribute, Attributes, ResourceType, Role, Type};
 use anyhow::{Context, Result};
 use hyperverge_protocol::problem::FieldProblem;
@@ -69,6 +70,22 @@ impl<B: Backend> Provider<B> {
 
     /// Returns the encoded response. Errors that a user can fix are diagnostics in that response.
     pub(crate) async fn handle(&self, call: Call, request: &[u8]) -> Result<Vec<u8>> {
+        let error = match self.dispatch(call, request).await {
+            Ok(response) => return Ok(response),
+            Err(error) => error,
+        };
+        let diagnostics = vec![Diagnostic::error("The provider failed", format!("{error:#}"))];
+        match call {
+            Call::Read => Ok(ReadResponse { diagnostics, ..Default::default() }.encode_to_vec()),
+            Call::Plan => Ok(PlanResponse { diagnostics, ..Default::default() }.encode_to_vec()),
+            Call::Import => {
+                Ok(ImportResponse { diagnostics, ..Default::default() }.encode_to_vec())
+            }
+            _ => Err(error),
+        }
+    }
+
+    async fn dispatch(&self, call: Call, request: &[u8]) -> Result<Vec<u8>> {
         Ok(match call {
             Call::Schema => self.schema().encode_to_vec(),
             Call::Configure => self.configure(&Message::decode(request)?)?.encode_to_vec(),
@@ -82,7 +99,7 @@ impl<B: Backend> Provider<B> {
             Call::Read => self.read(Message::decode(request)?).await?.encode_to_vec(),
             Call::Plan => {
                 let request = ChangeRequest::decode(request)?;
-                plan(self.resource_type(&request.type_name)?, request)?.encode_to_vec()
+                plan::<B>(self.resource_type(&request.type_name)?, request)?.encode_to_vec()
             }
             Call::Apply => self.apply(Message::decode(request)?).await?.encode_to_vec(),
             Call::Import => self.import(Message::decode(request)?).await?.encode_to_vec(),
@@ -140,7 +157,8 @@ impl<B: Backend> Provider<B> {
 
     /// Terraform repeats this call during the plan and the apply, as values become known.
     fn validate(&self, request: &ValidateRequest) -> Result<DiagnosticsResponse> {
-        let ResourceType { kind, attributes } = self.resource_type(&request.type_name)?;
+        let resource_type = self.resource_type(&request.type_name)?;
+        let attributes = &resource_type.attributes;
         let config = request.config.unpack()?;
         let mut problems = Vec::new();
         for (name, attribute) in attributes {
@@ -151,10 +169,13 @@ impl<B: Backend> Provider<B> {
             }
         }
         if is_known(&config) {
-            match to_request(attributes, &unpacked_json(&config)) {
-                Ok(body) => problems.extend(B::validate(*kind, &to_apply_format(*kind, body))),
-                Err(problem) => problems.push(problem),
-            }
+            // The plan validates the rest, because an imported resource may omit required secrets.
+            let is_deferred = |problem: &FieldProblem| {
+                let attribute = attributes.get(split_path(problem).0);
+                attribute.is_some_and(|attribute| attribute.value_type.has_secrets())
+            };
+            let found = validate::<B>(resource_type, &unpacked_json(&config));
+            problems.extend(found.into_iter().filter(|problem| !is_deferred(problem)));
         }
 
         let to_diagnostic = |problem| Diagnostic::invalid_value(attributes, problem);
@@ -163,8 +184,13 @@ impl<B: Backend> Provider<B> {
 
     async fn read(&self, request: ReadRequest) -> Result<ReadResponse> {
         let resource = self.resource(&request.type_name)?;
-        let mut instance = decode_instance(&request.state, &request.private)?;
-        let result = resource.read(&mut instance).await.map(|()| Vec::new());
+        let mut instance = Instance::decode(&request.state, &request.private)?;
+        let had_secret = instance.state[SIGNING_SECRET].is_string();
+        let result = resource.read(&mut instance).await;
+        let is_lost = had_secret && instance.state.get(SIGNING_SECRET) == Some(&Value::Null);
+        let warning = "The channel's signing secret was replaced outside Terraform, and the API \
+                       shows it only once. `signing_secret` is null until you replace the channel.";
+        let result = result.map(|()| Vec::from_iter(is_lost.then(|| warning.to_owned())));
         Ok(ReadResponse {
             state: Encoded::from_json(&instance.state),
             private: serde_json::to_vec(&instance.private)?,
@@ -174,7 +200,7 @@ impl<B: Backend> Provider<B> {
 
     async fn apply(&self, request: ChangeRequest) -> Result<ApplyResponse> {
         let resource = self.resource(&request.type_name)?;
-        let mut instance = decode_instance(&request.prior, &request.private)?;
+        let mut instance = Instance::decode(&request.prior, &request.private)?;
         let planned = request.planned.to_json()?;
         let result = if planned.is_null() {
             resource.delete(&mut instance).await.map(|()| Vec::new())
@@ -206,16 +232,6 @@ impl<B: Backend> Provider<B> {
         }
         Ok(response)
     }
-}
-
-fn decode_instance(state: &Encoded, private: &[u8]) -> Result<Instance> {
-    let state = state.to_json()?;
-    // A replacement can inherit the private state of its predecessor, which is then deleted without it.
-    let is_absent = state.is_null() || private.is_empty();
-    Ok(Instance {
-        state,
-        private: if is_absent { Private::default() } else { Private::decode(private)? },
-    })
 }
 
 fn to_diagnostics(

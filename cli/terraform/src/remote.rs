@@ -1,7 +1,8 @@
 //! The API requests for one kind of resource.
 
 use crate::backend::{ApiError, Backend, Kind};
-use crate::exceptions::WINDOW;
+use crate::exceptions::{MONITOR, WINDOW};
+use crate::limits::MAX_EDITS;
 use http::{Method, StatusCode};
 use hyperverge_api_types::{ApplyRequest, ApplyResult};
 use hyperverge_protocol::placeholders::RFC_3986_RESERVED;
@@ -10,7 +11,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-const DEFAULT_SOURCE: &str = "terraform";
+/// `hyperverge apply` names its source after the Git repository, whose name has no colon.
+const DEFAULT_SOURCE: &str = "provider:terraform";
 
 /// A configured provider's connection to the control plane.
 pub(crate) struct Remote<B> {
@@ -59,10 +61,50 @@ impl<B: Backend> Remote<B> {
         let path = format!("{}/{}", kind.path, encode(name_or_id));
         match self.backend.request(Method::GET, &path, None).await {
             // A few names, such as `coverage`, are also the path of another operation.
-            Ok(resource) => Ok(resource["id"].is_string().then_some(resource)),
-            Err(error) if error.has_status(StatusCode::NOT_FOUND) => Ok(None),
-            Err(error) => Err(error),
+            Ok(resource) if resource["id"].is_string() => Ok(Some(resource)),
+            Err(error) if !error.has_status(StatusCode::NOT_FOUND) => Err(error),
+            _ => self.confirm_api(kind).await.map(|()| None),
         }
+    }
+
+    /// Fails unless the collection exists, so that a wrong URL never looks like a deletion.
+    async fn confirm_api(&self, kind: Kind) -> Result<(), ApiError> {
+        self.items(&format!("{}?limit=1", kind.path)).await.map(drop)
+    }
+
+    /// Returns the first page of a list.
+    async fn items(&self, path: &str) -> Result<Vec<Value>, ApiError> {
+        parse(self.backend.request(Method::GET, path, None).await?["items"].clone())
+    }
+
+    /// Returns whether one of the latest `count` edits of a monitor or channel replaced a secret, or
+    /// `None` if the token may not see them.
+    pub(crate) async fn has_replaced_secret(
+        &self,
+        kind: Kind,
+        id: &str,
+        count: usize,
+    ) -> Result<Option<bool>, ApiError> {
+        let id = encode(id);
+        let (path, field) = if kind.name == MONITOR {
+            (format!("monitors/{id}/revisions?limit={}", count.clamp(1, MAX_EDITS)), "secrets")
+        } else {
+            (format!("audit-log?subject={id}&limit={MAX_EDITS}"), "config")
+        };
+        let mut edits = match self.items(&path).await {
+            Err(error) if error.has_status(StatusCode::FORBIDDEN) => return Ok(None),
+            other => other?,
+        };
+        edits.retain(|edit| edit["changes"] != json!({}));
+        let is_replaced = edits.iter().take(count).any(|edit| !edit["changes"][field].is_null());
+        Ok(Some(is_replaced || count > MAX_EDITS))
+    }
+
+    /// Returns the number of a status page's posts that don't come from a maintenance window.
+    pub(crate) async fn count_written_posts(&self, page: &str) -> Result<usize, ApiError> {
+        let mut posts = self.backend.list("status-posts").await?;
+        posts.retain(|post| post["page"] == page);
+        Ok(posts.iter().filter(|post| post["from_window"] != true || post["revision"] != 1).count())
     }
 
     /// Returns the resources with this name that belong to the provider's source.
@@ -98,7 +140,8 @@ impl<B: Backend> Remote<B> {
             return_resources: None,
             prune: false,
             dry_run: false,
-            paths: Vec::new(),
+            // Files that are applied with `--prune` to the same source never include this path.
+            paths: vec!["-".into()],
             removed_paths: Vec::new(),
             defined_elsewhere: Vec::new(),
             repository: None,
@@ -117,8 +160,8 @@ impl<B: Backend> Remote<B> {
     pub(crate) async fn delete(&self, kind: Kind, id: &str) -> Result<(), ApiError> {
         let path = format!("{}/{}", kind.path, encode(id));
         match self.backend.request(Method::DELETE, &path, None).await {
-            Err(error) if !error.has_status(StatusCode::NOT_FOUND) => Err(error),
-            _ => Ok(()),
+            Err(error) if error.has_status(StatusCode::NOT_FOUND) => self.confirm_api(kind).await,
+            other => other.map(drop),
         }
     }
 }
@@ -139,5 +182,5 @@ fn encode(text: &str) -> String {
 /// Leaves out serde's message, which can quote a secret from the response.
 fn parse<T: serde::de::DeserializeOwned>(response: Value) -> Result<T, ApiError> {
     serde_json::from_value(response)
-        .map_err(|_| ApiError::Failed("the control plane returned an unexpected response".into()))
+        .map_err(|_| ApiError::Failed("unexpected response; check the control plane's URL".into()))
 }

@@ -30,6 +30,22 @@ pub(crate) enum Type {
     Object(Attributes),
 }
 
+impl Type {
+    /// Returns the attributes of an object, or of a list's objects.
+    pub(crate) fn attributes(&self) -> Option<&Attributes> {
+        match self {
+            Self::Object(attributes) => Some(attributes),
+            Self::List(element) => element.attributes(),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_secrets(&self) -> bool {
+        let mut attributes = self.attributes().into_iter().flat_map(Attributes::values);
+        attributes.any(|attribute| attribute.is_sensitive || attribute.value_type.has_secrets())
+    }
+}
+
 #[derive(Debug, PartialEq)]
 pub(crate) enum Role {
     /// An argument for the API field with this name.
@@ -92,6 +108,7 @@ impl ResourceType {
             }
         }
 
+        add_change_markers(&mut attributes);
         let output = |description| Attribute::new(Type::String, Role::Output, description);
         attributes.insert(exceptions::ID.into(), output("The resource's ID."));
         let revision = Attribute::new(Type::Number, Role::Output, "The resource's revision.");
@@ -113,6 +130,19 @@ impl ResourceType {
     pub(crate) fn name(&self) -> String {
         format!("hyperverge_{}", self.kind.path.trim_end_matches('s').replace('-', "_"))
     }
+}
+
+/// The marker is an argument, because `ignore_changes` has no effect on outputs.
+fn add_change_markers(attributes: &mut Attributes) {
+    for attribute in attributes.values_mut() {
+        if let Type::Object(nested) = &mut attribute.value_type {
+            add_change_markers(nested);
+        }
+    }
+    let description = "Leave this unset. A plan uses it to list the attributes that were changed \
+                       outside Terraform, and whose values it can't show.";
+    let marker = Attribute::new(Type::List(Box::new(Type::String)), Role::Local, description);
+    attributes.insert(exceptions::CHANGED_OUTSIDE.into(), marker);
 }
 
 /// Resolves references and unions, and returns each form of `schema` except null.

@@ -14,6 +14,10 @@ TOFU = os.environ.get("HYPERVERGE_TEST_TERRAFORM", "tofu")
 COMMAND_TIMEOUT = 600
 # This address is never contacted, because these tests start no agent.
 TARGET = "http://127.0.0.1:9/"
+FOREIGN_RESPONSES = {
+    "other service": (404, b'{"title": "Not Found", "detail": "route not found"}'),
+    "empty object": (200, b"{}"),
+}
 REQUIRED_PROVIDERS = """
 terraform {
   required_providers {
@@ -124,7 +128,8 @@ class Module:
 class Proxy(ThreadingHTTPServer):
     """Forwards requests to the control plane, and records each method, path and status.
 
-    `fault` can be `request` or `response`, which drops that half of every write, or `404`.
+    `fault` can be `request` or `response`, which drops that half of every write. `404` and the
+    keys of `FOREIGN_RESPONSES` replace every response.
     """
 
     request_queue_size = 64
@@ -143,6 +148,9 @@ class ProxyHandler(BaseHTTPRequestHandler):
         if self.server.fault == "404":
             self.send_error(404)
             return
+        if self.server.fault in FOREIGN_RESPONSES:
+            self.respond(*FOREIGN_RESPONSES[self.server.fault])
+            return
         fault = self.server.fault if self.command != "GET" else None
         if fault == "request":
             return
@@ -156,8 +164,11 @@ class ProxyHandler(BaseHTTPRequestHandler):
         if fault == "response":
             return
 
-        self.send_response(response.status)
-        self.send_header("content-type", response.getheader("content-type", "application/json"))
+        self.respond(response.status, content)
+
+    def respond(self, status, content):
+        self.send_response(status)
+        self.send_header("content-type", "application/json")
         self.send_header("content-length", str(len(content)))
         self.end_headers()
         with suppress(ConnectionError):

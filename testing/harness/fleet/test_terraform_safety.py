@@ -47,7 +47,7 @@ class Safety(TerraformCase):
 
         import_block = 'import {\n to = hyperverge_monitor.by-hand\n id = "by-hand"\n}'
         self.module.apply(monitor("by-hand"), import_block)
-        self.assertEqual(self.api.call("GET", "monitors/by-hand")["source"], "terraform")
+        self.assertEqual(self.api.call("GET", "monitors/by-hand")["source"], "provider:terraform")
 
     def test_long_terraform_secrets_stay_hidden_and_their_drift_is_found(self):
         def blocks(version):
@@ -197,7 +197,8 @@ class Safety(TerraformCase):
             job = monitor("job", name=name, kind="heartbeat", labels=labels, notify=notify)
             team.apply(channel, job, window)
         self.assertIn("/ping/", team.state("job")["ping_url"])
-        self.assertEqual(self.api.call("GET", "monitors/renamed")["source"], "terraform-billing")
+        source = self.api.call("GET", "monitors/renamed")["source"]
+        self.assertEqual(source, "provider:terraform-billing")
 
         team.write(channel, job, window, monitor("search", labels={"team": "search"}))
         (error,) = team.errors("apply", "-auto-approve")
