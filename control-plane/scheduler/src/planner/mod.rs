@@ -33,8 +33,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use step::OrganisationPlanner;
 
-/// Minimum interval between periodic replans of all monitors.
-const FULL_PLAN_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
+/// Minimum interval between periodic replans of all monitors. It is just below the task's idle
+/// period, so that an idle process doesn't skip every second replan.
+const FULL_PLAN_INTERVAL: TimeDelta = TimeDelta::from_secs(55);
 /// Scales the interval between full replans with the number of monitors, so that large
 /// organisations are replanned less often.
 const FULL_PLAN_INTERVAL_PER_MONITOR: TimeDelta = TimeDelta::from_millis(30);
