@@ -89,13 +89,7 @@ pub(crate) enum AgentsCommand {
     Resume(drain::Selection),
     /// Permanently revoke an agent's key. The other agents in its region take over its monitors.
     #[command(visible_alias = "delete")]
-    Revoke {
-        #[command(flatten)]
-        selector: ResourceArg,
-        /// Accepted like in other commands, although there is no prompt.
-        #[arg(short = 'y', long = "yes", hide = true)]
-        _yes: bool,
-    },
+    Revoke(ResourceArg),
 }
 
 impl AgentsCommand {
@@ -107,7 +101,7 @@ impl AgentsCommand {
             Self::UpgradeCommand(options) => versions::print_upgrade_command(options).await?,
             Self::Drain(selection) => drain::run(selection, "drain", "draining").await?,
             Self::Resume(selection) => drain::run(selection, "resume", "resumed").await?,
-            Self::Revoke { selector, .. } => {
+            Self::Revoke(selector) => {
                 run_action::<Agent>(&selector, Some("revoke"), "revoked").await?;
                 super::fallback::print_current_warnings().await?;
             }
