@@ -17,10 +17,11 @@ class NoAgents(FleetCase):
         self.start_control_plane({"database.url": f"sqlite://{self.database}"})
 
     def skip_no_data_wait(self):
-        """Backdates the gateway's start and the monitors' states, and has the monitors planned."""
+        """Backdates the installation and the monitors' states, and has the monitors planned."""
         with closing(sqlite3.connect(self.database)) as connection, connection:
             for table in ("presence", "monitor_states"):
                 connection.execute(f"UPDATE {table} SET since = since - {NO_DATA_AFTER_MS}")
+            connection.execute(f"UPDATE upgrades SET at = at - {NO_DATA_AFTER_MS}")
         ids = [monitor["id"] for monitor in self.api.items("monitors")]
         change = {"labels": {"team": "web"}}
         self.api.call("PATCH", "monitors", {"select": {"ids": ids}, "change": change})
@@ -43,11 +44,15 @@ class NoAgents(FleetCase):
         self.skip_no_data_wait()
         self.wait_for_notification("shop cannot be checked")
 
-    def test_group_does_not_blame_the_targets(self):
-        for name in ("shop", "blog"):
-            self.create_monitor(name)
+    def test_monitors_on_different_hosts_share_one_alert(self):
+        resources = [
+            {"kind": "Monitor", "name": f"m{index}", "target": f"http://127.0.{index}.1:9/"}
+            for index in range(12)
+        ]
+        self.api.call("POST", "apply", {"source": "test", "resources": resources})
         self.skip_no_data_wait()
-        self.wait_for_notification(f"2 monitors on the host {self.host} cannot be checked")
+        self.wait_for_notification("12 monitors without an agent cannot be checked")
+        self.assertEqual(len(self.notifications), 1)
 
     def verdict(self):
         return self.api.call("GET", "monitors/shop")["state"]["verdict"]

@@ -166,6 +166,7 @@ fn step_for_warning(candidate: &Candidate, warning: PendingNotification, now: Ti
         || attributes.token_server.is_some()
         || attributes.lasting_regions.is_some()
         || attributes.is_challenged
+        || attributes.has_no_agent
         || attributes.is_unconfirmed;
     match step {
         _ if warning.due_at <= now => step,

@@ -24,6 +24,9 @@ pub struct GroupingAttributes {
     /// Whether a firewall answers the monitor's checks with a challenge page.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_challenged: bool,
+    /// Whether the monitor has no data because no agent can run it, which is grouped by nothing else.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_no_agent: bool,
     /// Whether only regions without data keep the failure from its quorum. It is then announced with
     /// low priority, but pages like any outage.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -109,6 +112,10 @@ fn target_attributes(monitor: &MonitorFacts, incident: &Incident) -> GroupingAtt
             token_server: monitor.spec.token_server(),
             ..GroupingAttributes::default()
         };
+    }
+
+    if incident.finding() == Finding::NoData && incident.cause.as_deref() == Some("unassigned") {
+        return GroupingAttributes { has_no_agent: true, ..GroupingAttributes::default() };
     }
 
     let regions = suspect_regions(monitor, incident);

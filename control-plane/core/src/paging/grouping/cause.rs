@@ -13,6 +13,8 @@ const UPGRADE_CAUSE_TEXT: &str = "degraded or without data";
 /// Starts the value of a [`CauseKind::Failure`] that groups lasting failures below the quorum. These
 /// have no kind of their own, because replicas of the previous release couldn't read it.
 const LASTING_PREFIX: &str = "failing only in ";
+/// The error shared by monitors that no agent can check.
+const NO_AGENT: &str = "no agent";
 
 /// The kinds of cause that incidents can share, ordered from most to least specific.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -109,6 +111,7 @@ impl Cause {
             CauseKind::Address => format!("at IP address {value}"),
             CauseKind::Network => format!("in the network {value}"),
             CauseKind::Region => format!("checked from {value}"),
+            CauseKind::Failure if value == NO_AGENT => "without an agent".to_owned(),
             CauseKind::Failure => "with the same error".to_owned(),
             CauseKind::Upgrade => {
                 "that were degraded or without data before the upgrade".to_owned()
@@ -158,7 +161,7 @@ impl Cause {
                 let verb = if member_count == 1 { "is" } else { "are" };
                 format!("{} {verb} failing only there", self.describe_members(member_count))
             }
-            CauseKind::Failure if member_count == 1 => {
+            CauseKind::Failure if member_count == 1 && self.value != NO_AGENT => {
                 "1 monitor is down with the same error as other recent alerts".to_owned()
             }
             CauseKind::Upgrade => format!("{member_count} monitors are {}", self.value),
@@ -203,6 +206,9 @@ pub(crate) fn possible_causes(candidate: &Candidate) -> BTreeSet<Cause> {
     if let Some(regions) = &attributes.lasting_regions {
         let cause = Cause::new(CauseKind::Failure, format!("{LASTING_PREFIX}{regions}"));
         return [cause.for_audience(attributes.audience)].into();
+    }
+    if attributes.has_no_agent {
+        return [Cause::new(CauseKind::Failure, NO_AGENT).for_audience(attributes.audience)].into();
     }
     if candidate.predates_upgrade {
         return [Cause::new(CauseKind::Upgrade, UPGRADE_CAUSE_TEXT)].into();
