@@ -6,6 +6,7 @@
 | fleet/ | Tests networks, replicas, agents, keys, the CLI and the console |
 | features/ | Tests on-call, tokens, secrets and discovery against real services |
 | servers/ | Compares checks with the official clients of real servers |
+| agreement/ | Compares checks with curl and Chromium |
 | clients/ | Tests API clients that are generated from the OpenAPI document |
 | contracts/ | Tests importing monitors from real API frameworks and Postman collections |
 | hosts/ | Follows the installation guides on fresh Debian hosts |

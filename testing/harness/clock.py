@@ -24,14 +24,17 @@ def sleep_until(at: float) -> None:
 
 
 def wait_for(
-    description: str, condition: Callable[[], object], seconds: float = WAIT_TIMEOUT
+    description: str,
+    condition: Callable[[], object],
+    seconds: float = WAIT_TIMEOUT,
+    interval: float = POLL_INTERVAL,
 ) -> None:
     """Polls until `condition` returns a truthy value, and raises an error on timeout."""
     deadline = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > deadline:
             raise HarnessError(f"timed out after {seconds:.0f} s waiting for {description}")
-        sleep(POLL_INTERVAL)
+        sleep(interval)
 
 
 def format_timestamp(at: float) -> str:
