@@ -85,15 +85,9 @@ console: ## build the web console, which the next control plane build embeds
 screenshots: ## regenerate the screenshots in the README and the docs
 	scripts/screenshots
 
-.PHONY: notifications
-notifications: ## regenerate the sample notifications for the tests and the docs
-	cargo run --locked --quiet --package hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into testing/simulator/tests/notifications
-	for page in docs/reference/notifications/*.md; do mv "testing/simulator/tests/notifications/$${page##*/}" "$$page" || exit; done
-
-.PHONY: commands
-commands: ## regenerate docs/reference/commands.md from each binary's help
-	cargo build --locked --workspace --bins
-	$${CARGO_TARGET_DIR:-target}/debug/hyperverge-e2e commands $${CARGO_TARGET_DIR:-target}/debug
+.PHONY: references
+references: ## regenerate the generated pages in docs/reference, docs/openapi.json and the notification snapshots
+	scripts/references
 
 .PHONY: audit
 audit: ## check dependencies for security advisories, licences and banned crates

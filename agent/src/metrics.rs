@@ -4,7 +4,7 @@
 //! to 0 at startup, because `increase()` misses the event that creates a series.
 //!
 //! To add a metric, add a field and register it in [`Metrics::new`], including the unit in its
-//! name.
+//! name. Then run `make references`.
 
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::missed::MissedReason;
@@ -226,17 +226,25 @@ impl Metrics {
 
 impl CheckMetrics {
     fn new(registry: &Registry) -> Self {
-        let help = "Completed checks, by outcome.";
-        let executed =
-            counter_vec(registry, "monitor_checks_executed_total", "outcome", &OUTCOMES, help);
-        let help = "Duration of each check phase.";
-        let phases = duration_histogram_vec(registry, "probe_http_duration_seconds", "phase", help);
+        let executed = counter_vec(
+            registry,
+            "monitor_checks_executed_total",
+            "outcome",
+            &OUTCOMES,
+            "Completed checks, by outcome.",
+        );
+        let phases = duration_histogram_vec(
+            registry,
+            "probe_http_duration_seconds",
+            "phase",
+            "Duration of each check phase, across all monitors.",
+        );
         Self {
             executed_total: OUTCOMES.map(|outcome| executed.with_label_values(&[outcome])),
             duration: duration_histogram(
                 registry,
                 "probe_duration_seconds",
-                "Total duration of each check.",
+                "Total duration of each check, across all monitors.",
             ),
             phases: PHASES.map(|phase| phases.with_label_values(&[phase])),
         }
@@ -271,7 +279,7 @@ impl SpoolMetrics {
                 "agent_results_folded_total",
                 "kind",
                 &[DROPPED_SUCCESS, DROPPED_FAILURE, DROPPED_BUFFER_FULL],
-                "Results reduced to counts to keep the disk buffer within its limits.",
+                "Results dropped, and only counted, because the result buffer was full.",
             ),
             bytes: gauge(
                 registry,

@@ -1,7 +1,7 @@
 //! Reloads the configuration on SIGHUP, and polls for renewed certificates.
 //!
 //! An invalid configuration is ignored. The settings that require a restart are listed in
-//! [`keep_startup_settings`] and in docs/reference/settings.md.
+//! [`keep_startup_settings`] and in packaging/config/control-plane.toml.
 
 use crate::limits::CERTIFICATE_POLL_INTERVAL;
 use crate::server::{Certificate, SelfSigned};

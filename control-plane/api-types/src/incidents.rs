@@ -13,10 +13,12 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Incident {
+    /// The incident's ID.
     pub id: Uuid,
     /// The incident's state: `open`, `acknowledged` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = IncidentState))]
     pub state: OpenEnum<IncidentState>,
+    /// `down`, `degraded`, `up` (a failure below the quorum) or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: OpenEnum<Verdict>,
     /// How widespread the failure is: `local` (too few regions to count as down), `regional` or
@@ -26,6 +28,7 @@ pub struct Incident {
     /// The incident's severity: `critical`, `warning` or `info`.
     #[cfg_attr(feature = "openapi", schema(value_type = Severity))]
     pub severity: OpenEnum<Severity>,
+    /// The monitor or other resource that the incident is about.
     pub subject: IncidentSubject,
     /// A one-sentence description of the incident.
     pub summary: String,
@@ -48,7 +51,9 @@ pub struct Incident {
     /// Present while the incident is open and its monitor is flapping.
     #[serde(default)]
     pub flapping: Option<Flapping>,
+    /// When the incident was acknowledged.
     pub acknowledged_at: Option<Timestamp>,
+    /// Who acknowledged the incident.
     pub acknowledged_by: Option<Person>,
     /// The machine-readable failure reason reported by the most regions.
     pub cause: Option<String>,
@@ -95,8 +100,8 @@ impl From<StoredResolution> for IncidentEnd {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentSubject {
-    /// What the incident is about: `monitor`, `agent`, `region`, `database`, `channel`, `secret` or
-    /// `latency`.
+    /// What the incident is about: `monitor`, `agent`, `region`, `database`, `channel`, `secret`,
+    /// `latency` or `objective`.
     pub kind: String,
     pub id: String,
     pub name: String,
@@ -134,7 +139,7 @@ pub struct GroupReference {
     /// The state of the incident group: `open` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = GroupState))]
     pub state: OpenEnum<GroupState>,
-    /// The ID of the group's primary incident.
+    /// The ID of the group's primary incident, which sends the group's notifications.
     pub lead: Uuid,
     /// The number of incidents in the group.
     pub incident_count: u32,

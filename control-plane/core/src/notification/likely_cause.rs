@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct LikelyCause {
+    /// What differs: `header`, `address`, `certificate`, `phase` or `edit`.
     pub kind: LikelyCauseKind,
     /// One line for display.
     pub text: String,

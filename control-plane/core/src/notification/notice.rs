@@ -2,7 +2,8 @@
 //!
 //! A notice is stored when its delivery is created and never changes, so a retry days later still
 //! reports the original facts. Enums such as the verdict are stored as strings so that every
-//! version can read them. Times come from the database's clock.
+//! version can read them. Times come from the database's clock. A field with `serde(default)` may
+//! be missing from stored notices.
 
 use super::LikelyCause;
 use crate::correlation::RegionView;
@@ -348,7 +349,8 @@ pub struct NoticeDigest {
 /// The monitors that have no data because an agent or region is offline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeAffectedMonitors {
-    /// Names of the channel's own monitors, up to [`super::limits::MAX_NOTICE_MEMBERS`].
+    /// The names of up to [`super::limits::MAX_NOTICE_MEMBERS`] affected monitors that are routed
+    /// to this channel.
     pub monitors: Vec<String>,
     /// Total number of affected monitors.
     pub count: usize,
@@ -372,15 +374,17 @@ pub struct NoticeGroup {
     pub title: String,
     /// One-sentence description shown to users.
     pub summary: String,
-    /// The most common errors of the channel's own monitors, such as `connection refused`, up to
-    /// [`super::limits::MAX_NOTICE_ERRORS`]. Not stored by older versions.
+    /// Up to [`super::limits::MAX_NOTICE_ERRORS`] of the most common errors, such as `connection
+    /// refused`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<String>,
-    /// Names of the channel's own monitors, up to [`super::limits::MAX_NOTICE_MEMBERS`].
+    /// Up to [`super::limits::MAX_NOTICE_MEMBERS`] monitor names. A longer list starts with the
+    /// newly reported monitors, the latest first.
     pub members: Vec<String>,
-    /// Total number of incidents in the group.
+    /// Number of incidents in the whole group, including those routed to other channels.
     pub count: usize,
-    /// Details of each monitor in `members`, including its error. Not stored by older versions.
+    /// The error and state of each monitor in `members`. A recovered monitor whose incident is
+    /// still open has `resolved_at_ms` without `end`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<NoticeMember>,
     /// Names of the first few members added since the last notification. Empty in the group's first
@@ -392,19 +396,20 @@ pub struct NoticeGroup {
     #[serde(default)]
     #[serde(rename = "news_count")]
     pub new_member_count: usize,
-    /// Number of members that are currently failing. Not stored by older versions.
+    /// Number of monitors in the whole group that are currently failing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_count: Option<usize>,
-    /// Number of the channel's own monitors that have recovered. Not stored by older versions.
+    /// Number of the channel's own monitors that have recovered.
     #[serde(default, skip_serializing_if = "is_default")]
     pub recovered_count: usize,
-    /// Number of the channel's own monitors that were deleted or disabled while failing.
+    /// Number of the channel's own monitors that were deleted or paused while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_count: usize,
-    /// Describes the first of the channel's own incidents that was closed without recovering.
+    /// The `end` of the first of the channel's own incidents that was closed without recovering.
+    /// `data.end` is `recovered` only if every monitor recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unrecovered: Option<NoticeEnd>,
-    /// When the first member started failing. Not stored by older versions.
+    /// When the first member started failing.
     #[serde(default)]
     #[serde(rename = "started_at_ms")]
     pub started_at: Option<Timestamp>,
@@ -425,9 +430,10 @@ pub struct NoticeMember {
     pub started_at: Timestamp,
     #[serde(rename = "resolved_at_ms")]
     pub resolved_at: Option<Timestamp>,
-    /// Whether the monitor was deleted or disabled while failing.
+    /// Whether the monitor was deleted or paused while failing.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_stopped: bool,
+    /// How the monitor's incident ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end: Option<NoticeEnd>,
     /// Whether the member is only listed for context. The channel has no alert for it, so it
@@ -435,7 +441,7 @@ pub struct NoticeMember {
     #[serde(default, skip_serializing_if = "is_default")]
     #[serde(rename = "is_context")]
     pub is_context_only: bool,
-    /// Whether the monitor recovered from this outage, but now has another one.
+    /// Whether the monitor recovered from this outage, but now has another one with its own alert.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_down_again: bool,
 }

@@ -19,17 +19,18 @@ type LabelledValue<'a> = (Option<(&'static str, &'a str)>, Option<f64>);
 pub(super) static FAMILIES: [MetricFamily; 12] = [
     MetricFamily {
         name: "probe_success",
-        help: "Whether the check succeeded.",
+        help: "1 if the check succeeded or was degraded, and 0 if it failed.",
         values: |sample| single_value(Some(bool_to_gauge(sample.is_success))),
     },
     MetricFamily {
         name: "probe_good_checks_ratio",
-        help: "Success ratio of recent checks, or 0 while the monitor is down in the region.",
+        help: "Success rate over the last 64 checks, or 0 while the region is down. Requires \
+               `policy.failure_rate`.",
         values: |sample| single_value(sample.success_ratio),
     },
     MetricFamily {
         name: "probe_measurement",
-        help: "Numeric value extracted from the response.",
+        help: "A custom measurement, labelled by `name`.",
         values: |sample| {
             sample
                 .measurements
@@ -57,7 +58,8 @@ pub(super) static FAMILIES: [MetricFamily; 12] = [
     },
     MetricFamily {
         name: "probe_http_duration_seconds",
-        help: "Duration of each HTTP request phase in seconds, summed over all redirects.",
+        help: "Seconds spent in each `phase` (resolve, connect, tls, processing and transfer), \
+               summed over redirects.",
         values: http_phases,
     },
     MetricFamily {
@@ -72,7 +74,7 @@ pub(super) static FAMILIES: [MetricFamily; 12] = [
     },
     MetricFamily {
         name: "probe_http_ssl",
-        help: "Whether the final response used TLS.",
+        help: "1 if the final response used TLS, and 0 if it did not or there was no response.",
         values: |sample| {
             http_only_value(sample, || bool_to_gauge(sample.is_tls && sample.status.is_some()))
         },
@@ -84,7 +86,7 @@ pub(super) static FAMILIES: [MetricFamily; 12] = [
     },
     MetricFamily {
         name: "probe_icmp_duration_seconds",
-        help: "Duration of each phase in seconds. The rtt phase is the mean round-trip time.",
+        help: "Seconds for each `phase`: the DNS lookup (resolve) and the mean round trip (rtt).",
         values: icmp_phases,
     },
 ];

@@ -1,8 +1,8 @@
 //! Exposes the latest result for each monitor and region as `blackbox_exporter` metrics.
 //!
 //! The metrics have the same names, types and meanings, so existing `blackbox_exporter` dashboards
-//! and alerts keep working. To add a metric, add an entry to `families.rs` and document it in
-//! `docs/reference/metrics.md`.
+//! and alerts keep working. To add a metric, add an entry to `families.rs` and run
+//! `make references`.
 
 mod families;
 mod info;

@@ -5,25 +5,27 @@ use anyhow::{Context, Result};
 use std::fmt::Write;
 use std::path::Path;
 
-/// The page that contains the generated list, between two marker comments.
+/// The generated page.
 pub const COMMANDS_PAGE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
-const MARKERS: (&str, &str) = ("<!-- commands -->\n", "<!-- /commands -->");
+/// The page's introduction, which contains [`PLACEHOLDER`] in place of the list.
+const TEMPLATE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/contract/commands.md.in");
+const PLACEHOLDER: &str = "\n<!-- commands -->\n";
 /// A flag that this many top-level commands share is described once, under "Shared flags".
 const MIN_COMMANDS_SHARING_FLAG: usize = 3;
 /// Flags that every resource has, which the page's introduction explains.
 const RESOURCE_FLAGS: [&str; 5] = ["--json", "--output", "--set", "--dry-run", "--yes"];
 
-/// Returns the contents of [`COMMANDS_PAGE`], updated with the commands of the binaries in `dir`.
+/// Returns the contents of [`COMMANDS_PAGE`] for the binaries in `dir`.
 ///
 /// # Errors
 ///
-/// Fails if a binary can't be run or the page is missing a marker.
+/// Fails if a binary can't be run or the template has no placeholder.
 pub fn render_commands_page(dir: &Path) -> Result<String> {
-    let page = std::fs::read_to_string(COMMANDS_PAGE)?;
-    let (before, rest) = page.split_once(MARKERS.0).context("the mark before the commands")?;
-    let (_, after) = rest.split_once(MARKERS.1).context("the mark after the commands")?;
-    Ok([before, MARKERS.0, &render_command_list(dir)?, "\n", MARKERS.1, after].concat())
+    let template = std::fs::read_to_string(TEMPLATE)?;
+    let (before, after) =
+        template.split_once(PLACEHOLDER).context("the template has no placeholder")?;
+    Ok([before, &render_command_list(dir)?, after].concat())
 }
 
 fn render_command_list(dir: &Path) -> Result<String> {

@@ -58,7 +58,7 @@ fn command_reference_is_up_to_date() -> Result<()> {
     let first_difference = expected.lines().find(|line| !page.contains(line));
     ensure!(
         page == expected,
-        "the list is not current (first: {first_difference:?}); run `make commands`"
+        "the list is not current (first: {first_difference:?}); run `make references`"
     );
     Ok(())
 }

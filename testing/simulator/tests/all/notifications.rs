@@ -9,7 +9,7 @@ use hyperverge_sim::scenario::read_strict;
 use hyperverge_sim::world::{Options, World};
 use std::path::Path;
 
-/// Run `make notifications` to update the snapshots.
+/// Run `make references` to update the snapshots.
 #[test]
 fn notification_snapshots_are_up_to_date() {
     let manifest_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -37,7 +37,7 @@ fn notification_snapshots_are_up_to_date() {
             snapshot.lines().zip(rendered.lines()).find(|(expected, actual)| expected != actual);
         assert!(
             snapshot == rendered,
-            "{name}: `make notifications` writes it anew; first {first_difference:?}"
+            "{name}: stale, so run `make references`; first difference: {first_difference:?}"
         );
     }
 }

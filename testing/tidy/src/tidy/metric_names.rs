@@ -1,64 +1,21 @@
-//! Checks that the metrics reference matches the exported metrics, and that alerts and dashboards
-//! only use documented metrics.
+//! Checks that alerts and dashboards only use metrics that HyperVerge exports.
 //!
-//! The documented names come from the first column of the reference's table and from its list
-//! items. A test in `control-plane/services` verifies the table. Histograms are documented by their
-//! base name, and queried with `_bucket`, `_sum` or `_count`. Series produced by recording rules
-//! may also be used.
+//! The names come from the first column of the generated metrics reference. Histograms are listed
+//! by their base name, and queried with `_bucket`, `_sum` or `_count`. Series produced by recording
+//! rules may also be used.
 
 use std::collections::BTreeSet;
 
 use super::promql::extract_metrics;
-use super::reference::{list_terms, section};
 use super::{Finding, Tree};
 
 const METRICS_REFERENCE: &str = "docs/reference/metrics.md";
-/// Maps each list section of the reference to the source files that export its metrics.
-const EXPORTERS: [(&str, &[&str]); 2] = [
-    ("Agent", &["agent/src/metrics.rs", "agent/src/metrics/"]),
-    (
-        "Results of checks",
-        &["control-plane/core/src/probe_metrics/", "control-plane/api/src/v1/probe_metrics/"],
-    ),
-];
-/// String literals in exporter code that start with one of these prefixes are treated as metric
-/// names.
-const METRIC_PREFIXES: [&str; 4] = ["agent_", "hyperverge_", "monitor_", "probe_"];
 const QUERY_DIRS: [&str; 2] = ["deploy/prometheus", "deploy/grafana"];
 /// Metrics that Prometheus generates itself.
 const BUILT_IN_METRICS: [&str; 3] = ["up", "scrape_duration_seconds", "ALERTS"];
 const HISTOGRAM_SUFFIXES: [&str; 3] = ["_bucket", "_sum", "_count"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let mut findings = check_queries(tree);
-    for (title, paths) in EXPORTERS {
-        let documented_names = documented_metrics(section(
-            tree.contents(METRICS_REFERENCE).unwrap_or_default(),
-            title,
-        ));
-        let files = tree
-            .files_under("")
-            .filter(|(path, _)| paths.iter().any(|prefix| path.starts_with(prefix)));
-        let exported_names: BTreeSet<&str> =
-            files.flat_map(|(_, code)| exported_metrics(code)).collect();
-        findings.extend(documented_names.symmetric_difference(&exported_names).map(|name| {
-            let problem =
-                if documented_names.contains(name) { "has the unknown metric" } else { "lacks" };
-            Finding::for_path(METRICS_REFERENCE, format!("{title} {problem} `{name}`"))
-        }));
-    }
-    findings
-}
-
-fn exported_metrics(code: &str) -> impl Iterator<Item = &str> {
-    let code = code.split_once("#[cfg(test)]").map_or(code, |(before, _)| before);
-    code.split('"').filter(|text| {
-        METRIC_PREFIXES.iter().any(|prefix| text.starts_with(prefix))
-            && text.chars().all(|ch| ch.is_ascii_alphanumeric() || ch == '_')
-    })
-}
-
-fn check_queries(tree: &Tree) -> Vec<Finding> {
     let query_files: Vec<(&str, &str)> =
         QUERY_DIRS.iter().flat_map(|dir| tree.files_under(dir)).collect();
     let mut known_metrics: BTreeSet<&str> =
@@ -100,7 +57,6 @@ fn is_known(name: &str, known_metrics: &BTreeSet<&str>) -> bool {
 fn documented_metrics(page: &str) -> BTreeSet<&str> {
     page.lines()
         .filter_map(|line| line.trim_start().strip_prefix('|')?.split('|').next())
-        .chain(list_terms(page))
         .flat_map(|names| names.split('`').skip(1).step_by(2))
         .map(|name| name.split('{').next().unwrap_or(name))
         .collect()
@@ -166,19 +122,6 @@ mod tests {
         let rules =
             "- record: a:b\n  expr: rate(ingest_seconds_bucket[5m])\n- alert: A\n  expr: a:b > 0\n";
         assert_eq!(check_file("deploy/prometheus/rules.yaml", rules), []);
-    }
-
-    #[test]
-    fn reports_mismatch_between_documented_and_exported_metrics() {
-        let page = "# Metrics\n\n## Agent\n- `agent_up{lane}`, `agent_gone`: not `agent_new`\n";
-        let code = r#"gauge("agent_up", "lane"); gauge("agent_new"); #[cfg(test)] "agent_test""#;
-        let tree = Tree::from_files(&[(METRICS_REFERENCE, page), ("agent/src/metrics.rs", code)]);
-        let messages: Vec<String> =
-            check(&tree).into_iter().map(|finding| finding.message).collect();
-        assert_eq!(
-            messages,
-            ["Agent has the unknown metric `agent_gone`", "Agent lacks `agent_new`"]
-        );
     }
 
     #[test]

@@ -18,10 +18,8 @@ mod module_docs;
 mod promql;
 mod pure_dependencies;
 mod pure_imports;
-mod reference;
 mod root_paths;
 mod runbooks;
-mod settings;
 mod tree;
 
 use std::fmt;
@@ -47,7 +45,7 @@ pub(crate) const RULES: [(&str, CheckFn); 14] = [
     ("links", links::check),
     ("migrations", migrations::check),
     ("metric-names", metric_names::check),
-    ("settings", settings::check),
+    ("references", crate::references::check),
     ("runbooks", runbooks::check),
     ("fields", fields::check),
 ];
@@ -68,7 +66,7 @@ impl Finding {
     }
 
     /// Creates a finding for a whole file or directory.
-    fn for_path(path: &str, message: impl Into<String>) -> Self {
+    pub(crate) fn for_path(path: &str, message: impl Into<String>) -> Self {
         Self::at_line(path, 0, message)
     }
 }

@@ -73,7 +73,7 @@ impl Tree {
         self.files.len()
     }
 
-    pub(super) fn contents(&self, path: &str) -> Option<&str> {
+    pub(crate) fn contents(&self, path: &str) -> Option<&str> {
         self.files.get(path).map(String::as_str)
     }
 
@@ -90,7 +90,7 @@ impl Tree {
 
     /// Iterates over the paths and contents of the files under `dir`, in path order. An empty `dir`
     /// means the root.
-    pub(super) fn files_under<'a>(
+    pub(crate) fn files_under<'a>(
         &'a self,
         dir: &'a str,
     ) -> impl Iterator<Item = (&'a str, &'a str)> {

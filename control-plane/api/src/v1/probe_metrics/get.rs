@@ -62,8 +62,10 @@ async fn collect_metrics(
     let now = tx.now().await?;
     let mut samples = Vec::new();
     let mut cursor = String::new();
-    let mut info =
-        Gauge::new("probe_monitor_info", "Metadata and labels for each enabled monitor.");
+    let mut info = Gauge::new(
+        "probe_monitor_info",
+        "1 for each unpaused `monitor`, with its `kind` and labels.",
+    );
 
     loop {
         let page = monitors::list_page(&mut tx, organisation, &cursor, SCRAPE_BATCH_SIZE).await?;

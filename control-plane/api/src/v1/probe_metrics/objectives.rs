@@ -15,12 +15,16 @@ const BUDGET_GAUGES: [(&str, &str, BudgetValueFn); 3] = [
         "Fraction of the SLO window in which the objective was met.",
         |budget| budget.achieved,
     ),
-    ("probe_objective_budget_left_ratio", "Fraction of the error budget remaining.", |budget| {
-        budget.left
-    }),
-    ("probe_objective_budget_left_seconds", "Error budget remaining, in seconds.", |budget| {
-        budget.left.map(|_| budget.allowed_seconds - budget.bad_seconds)
-    }),
+    (
+        "probe_objective_budget_left_ratio",
+        "Fraction of the error budget remaining, which is negative if the SLO is breached.",
+        |budget| budget.left,
+    ),
+    (
+        "probe_objective_budget_left_seconds",
+        "Error budget remaining in seconds, which is negative if the SLO is breached.",
+        |budget| budget.left.map(|_| budget.allowed_seconds - budget.bad_seconds),
+    ),
 ];
 
 /// Builds the gauges for an organisation's SLOs. SLOs without data only export the target and info
@@ -32,12 +36,15 @@ pub(super) async fn collect_gauges(
 ) -> Result<Vec<Gauge>, StoreError> {
     let slos: Vec<StoredObjective> = definitions::find(tx, organisation, None).await?;
     let states = objectives::load_states(tx, organisation, &slos, now).await?;
-    let mut info = Gauge::new("probe_objective_info", "Metadata and label selector for each SLO.");
+    let mut info = Gauge::new(
+        "probe_objective_info",
+        "Always 1, with the SLO's `kind` (availability or latency), `period` and selected labels.",
+    );
     let mut target = Gauge::new("probe_objective_target_ratio", "SLO target, as a fraction.");
     let mut burn_rate = Gauge::new(
         "probe_objective_burn_rate",
-        "Error budget burn rate. A rate of 1 uses exactly the whole budget over the SLO \
-             window.",
+        "Error budget burn rate over each `window`: 1h, 6h, 1d and 3d. A rate of 1 uses exactly the \
+         whole budget over the SLO's period.",
     );
     let mut budget_gauges =
         BUDGET_GAUGES.map(|(name, help, value_fn)| (Gauge::new(name, help), value_fn));

@@ -1,5 +1,5 @@
 //! The JSON body of a webhook. It borrows its strings, because a large outage produces thousands of
-//! webhooks.
+//! webhooks. `make references` publishes the comments on its fields in the manual.
 
 use crate::ids::IncidentId;
 use crate::notification::{
@@ -15,58 +15,104 @@ use std::collections::BTreeMap;
 /// The request body that a webhook receiver gets.
 #[derive(Serialize)]
 pub(super) struct WebhookBody<'a> {
+    /// The event, such as `incident.opened`.
     r#type: String,
+    /// When the notification was created.
     timestamp: String,
     pub(super) data: WebhookData<'a>,
 }
 
 #[derive(Serialize)]
 pub(super) struct WebhookData<'a> {
+    /// The incident's ID.
     incident_id: IncidentId,
+    /// A sequence number that increases with each message.
     event_number: i64,
+    /// `open` or `resolved`.
     state: &'static str,
+    /// A one-line title for display.
     headline: &'a str,
+    /// A one-line description for display.
     summary: &'a str,
+    /// The monitor or other resource that the incident is about.
     subject: &'a NoticeSubject,
+    /// The monitor's title.
     #[serde(skip_serializing_if = "Option::is_none")]
     title: Option<&'a str>,
+    /// The monitor's labels.
     labels: &'a BTreeMap<String, String>,
+    /// The monitor's target.
     target: &'a Option<String>,
+    /// `down`, `degraded` or `unknown`. A failure below the quorum is reported as `degraded`, and
+    /// an unconfirmed outage as `down`.
     verdict: &'a str,
+    /// `local`, `regional` or `global`.
     scope: &'a str,
+    /// `critical`, `warning` or `info`.
     severity: &'a str,
+    /// The reason code reported by the most regions.
     cause: &'a Option<String>,
+    /// A one-line description of `cause`, for display.
     cause_text: Option<&'a str>,
+    /// Up to three likely causes, each a difference between the failing and healthy checks.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     likely_cause: &'a [LikelyCause],
+    /// Each region's status.
     regions: Vec<RegionData<'a>>,
+    /// When the quorum was reached or, if it never was, when the first region failed.
     started_at: String,
+    /// Only present, as `true`, if delayed results may still show that the outage started before
+    /// `started_at`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     start_uncertain: bool,
+    /// Only present, as `true`, if the duration that a recovery reports is an estimate, because
+    /// results are delayed or missing.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     duration_uncertain: bool,
+    /// Only present, as `true`, if a recovery is reported after the monitor's next outage is
+    /// confirmed. A group has this in `details`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_down_again: bool,
+    /// When HyperVerge opened the incident.
     opened_at: String,
+    /// When HyperVerge closed the incident.
     resolved_at: Option<String>,
+    /// When the target recovered, or when the incident was closed without a recovery. Like
+    /// `started_at`, this describes one incident, so use `group` for the times of a whole group.
     recovered_at: Option<String>,
+    /// How the incident ended.
     end: Option<EndData<'a>>,
+    /// The monitor's runbook.
     runbook: &'a Option<String>,
+    /// The end of a failed job's log.
     output: &'a Option<String>,
-    /// Only present for channels with `include_response`.
+    /// A response excerpt, if the channel enables `include_response`.
     #[serde(skip_serializing_if = "Option::is_none")]
     response: Option<&'a str>,
+    /// What triggered a reminder or escalation.
     follow_up: &'a Option<NoticeFollowUp>,
+    /// The monitors that have no data because an agent or region is offline.
     affected: &'a Option<NoticeAffectedMonitors>,
+    /// In an open SLO alert, up to three monitors that used the error budget, largest share first.
+    /// The alert's `runbook` is that of the first.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     budget_monitors: &'a [BudgetMonitor],
+    /// Whether this message also replaces an undelivered opening alert.
     opening_included: bool,
+    /// The incident's URL in the console.
     incident_url: &'a str,
+    /// A confirmation page that acknowledges the monitors routed to this channel. It works for
+    /// three days without signing in.
     acknowledge_url: Option<&'a str>,
+    /// Like `acknowledge_url`, but creates a silence. Only single-monitor alerts have one.
     silence_url: Option<&'a str>,
+    /// The incident group, if the notification is about one.
     group: &'a Option<NoticeGroup>,
+    /// The channel's name.
     channel: &'a str,
+    /// Whether the notification was resent.
     replayed: bool,
+    /// Whether region messages were omitted to fit the size limit.
     truncated: bool,
     #[serde(flatten)]
     late: Option<LateDelivery>,
@@ -74,8 +120,10 @@ pub(super) struct WebhookData<'a> {
 
 #[derive(Serialize)]
 struct EndData<'a> {
+    /// `recovered`, `no_longer_watched` or `superseded`.
     kind: &'a str,
     reason: &'a Option<String>,
+    /// The regions that still fail, although they are too few for the quorum.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     failing_regions: &'a [String],
 }
@@ -83,13 +131,17 @@ struct EndData<'a> {
 /// Additional fields that are only included in late notifications.
 #[derive(Serialize)]
 struct LateDelivery {
+    /// For a late delivery, the delay.
     late_by_seconds: i64,
+    /// For a late delivery, the incident's current `state`, `verdict` and `resolved_at`.
     incident_now: Option<Value>,
 }
 
 #[derive(Serialize)]
 struct RegionData<'a> {
     region: &'a str,
+    /// `up`, `degraded`, `down` or `unknown`. A region that hasn't confirmed the failure is still
+    /// `up`, with the `reason` `failing_unconfirmed` or `awaiting_check` if either applies.
     state: &'a str,
     since: Option<String>,
     reason: &'a Option<String>,

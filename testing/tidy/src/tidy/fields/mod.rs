@@ -1,7 +1,6 @@
-//! Checks that the documentation mentions every field of the resources in `docs/openapi.json` and
-//! of webhook payloads.
+//! Checks that the documentation mentions every field of the resources in `docs/openapi.json`.
 
-mod notifications;
+mod channels;
 
 use std::collections::BTreeSet;
 
@@ -9,9 +8,10 @@ use pulldown_cmark::{Event, Parser};
 use serde_json::Value;
 
 use super::{Finding, Tree};
-use notifications::{CHANNELS_PAGE, WEBHOOKS_PAGE};
+use channels::CHANNELS_PAGE;
 
 const OPENAPI_FILE: &str = "docs/openapi.json";
+const WEBHOOK_FIELDS_PAGE: &str = "docs/reference/webhook-fields.md";
 
 /// Maps each schema to the pages that must document its fields, or its values if it is an enum.
 const SCHEMA_PAGES: &[(&str, &[&str])] = &[
@@ -20,8 +20,8 @@ const SCHEMA_PAGES: &[(&str, &[&str])] = &[
     ("ImportRequest", &["docs/reference/imports.md"]),
     ("NewChannel", &[CHANNELS_PAGE]),
     ("ChannelKind", &[CHANNELS_PAGE]),
-    ("Incident", &[WEBHOOKS_PAGE]),
-    ("SubjectKind", &[WEBHOOKS_PAGE]),
+    ("Incident", &[WEBHOOK_FIELDS_PAGE]),
+    ("SubjectKind", &[WEBHOOK_FIELDS_PAGE]),
     ("NewRoute", &["docs/guides/notifications.md", "docs/guides/on-call.md"]),
     ("NewSilence", &["docs/guides/maintenance.md"]),
     ("NewMaintenanceWindow", &["docs/guides/maintenance.md"]),
@@ -40,8 +40,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let document: Value = serde_json::from_str(text).unwrap_or_default();
     let schemas = &document["components"]["schemas"];
     let mut findings = check_pages(tree, schemas, SCHEMA_PAGES);
-    findings.extend(notifications::check_channel_fields(tree, schemas));
-    findings.extend(notifications::check_webhook_fields(tree));
+    findings.extend(channels::check_channel_fields(tree, schemas));
     findings
 }
 
