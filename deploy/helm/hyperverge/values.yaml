@@ -46,8 +46,7 @@ controlPlane:
   trustedProxies: []
   # CIDR ranges that may scrape /metrics without an API token, such as your Prometheus pods'.
   metricsNetworks: []
-  # CIDR ranges that may send tokens to the Service over plain HTTP, besides the ingress. If this release runs discovery
-  # without discovery.url, defaults to all private ranges.
+  # CIDR ranges that may send tokens to the Service over plain HTTP, besides the ingress.
   plainHttpNetworks: []
   # Environment variables for other control-plane.toml settings, such as HYPERVERGE_RETENTION__RESULTS_DAYS: "30".
   # To read a value from a Secret, use NAME: { secretKeyRef: { name: my-secret, key: my-key } }.

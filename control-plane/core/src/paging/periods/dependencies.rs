@@ -1,7 +1,7 @@
 //! Finds the periods in which a monitor's dependencies (`depends_on`) suppress its alert.
 //!
 //! A dependency's outage replaces the alerts of its dependants only if somebody hears about it, or
-//! if their own team has muted it. `docs/reference/alerting.md` lists the cases.
+//! if their own team has muted it. `paging/README.md` lists the cases.
 
 use super::{PeriodReason, SuppressedPeriod};
 use crate::correlation::confirmation::LastConfirmation;
