@@ -69,10 +69,7 @@ async function importPastedUrls(page) {
   await page.getByLabel("Format").selectOption("urls");
   await page.getByLabel("Or paste URLs").fill(`${TARGET}logout Farewell\nno address`);
   await clickButton(page, "Preview");
-  await page
-    .locator(".card", { hasText: "Warnings" })
-    .getByText("may have side effects (logout)")
-    .waitFor();
+  await page.getByText("may have side effects (logout)").first().waitFor();
   await page.locator(".card", { hasText: "Not imported" }).getByText("line 2").waitFor();
   await clickButton(page, "Import 1 resource");
   await page.getByText("1 resource imported.").waitFor();

@@ -161,6 +161,9 @@ impl<'a> Importer<'a> {
         let mut draft = Draft::new(Kind::Http, "");
 
         self.credentials.apply(operation, &self.prefix, &mut request, &mut draft)?;
+        if self.options.base_url.is_some() {
+            security::pause_for_other_token_server(&request.base, &mut draft);
+        }
         parameter::add_to_request(document, operation, &mut self.values, &mut request, &mut draft)?;
         let response_schema =
             response::apply_expectations(document, operation, &mut request, &mut draft)?;

@@ -7,6 +7,7 @@ use crate::draft::Draft;
 use crate::name;
 use anyhow::{Result, ensure};
 use hyperverge_control_core::secrets::redact;
+use hyperverge_protocol::monitor::Auth;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use url::Url;
@@ -172,6 +173,21 @@ impl<'a> CredentialSelector<'a> {
             );
         }
         Ok(schemes)
+    }
+}
+
+/// Pauses a monitor whose token URL isn't on the server from `--base-url`, because the document's
+/// token URL may belong to another environment than the user's client secret.
+pub(super) fn pause_for_other_token_server(base: &Url, draft: &mut Draft) {
+    if let Some(Auth::Oauth2(client)) = &draft.spec.http.auth
+        && let Ok(token_url) = Url::parse(&client.token_url)
+        && token_url.origin() != base.origin()
+    {
+        draft.pause(&format!(
+            "sending the client secret to {}, which --base-url doesn't replace: check `token_url`, \
+             then remove `enabled: false`",
+            token_url.origin().ascii_serialization()
+        ));
     }
 }
 

@@ -193,6 +193,31 @@ paths:
 }
 
 #[test]
+fn base_url_pauses_monitors_whose_token_url_is_on_another_server() {
+    let document = parse_yaml(
+        r#"
+openapi: 3.0.3
+servers: [{ url: "https://a.example" }]
+components:
+  securitySchemes:
+    relative: { type: oauth2, flows: { clientCredentials: { tokenUrl: /token } } }
+    absolute: { type: oauth2, flows: { clientCredentials: { tokenUrl: "https://id.example/t" } } }
+paths:
+  /a: { get: { security: [{ relative: [] }] } }
+  /b: { get: { security: [{ absolute: [] }] } }
+"#,
+    );
+    for (base_url, enabled) in [
+        (None, json!([null, null])),
+        (Some("https://id.example"), json!([null, null])),
+        (Some("https://staging.example"), json!([null, false])),
+    ] {
+        let imported = convert(&document, None, &options(base_url, &[])).expect("imported");
+        assert_eq!(field_values(&imported, "/enabled"), enabled, "{base_url:?}");
+    }
+}
+
+#[test]
 fn responses_determine_expected_status_and_schema() {
     let paths = r#"
 x-list: &list { content: { application/json: { schema: { type: array } } } }

@@ -68,9 +68,10 @@ fn apply_request(row: &Row, draft: &mut Draft) {
 
     let url = Url::parse(&draft.spec.target).ok();
     if let Some(verb) = url.and_then(|url| side_effects::mutating_verb_in_path(url.path())) {
-        let warning =
-            format!("the URL may have side effects ({verb}), which every check will repeat");
-        draft.warnings.push(warning);
+        draft.pause(&format!(
+            "repeating a request that may have side effects ({verb}): remove `enabled: false` if \
+             that is safe"
+        ));
     }
 }
 

@@ -122,6 +122,17 @@ fn durations_follow_units_and_number_formats() {
 }
 
 #[test]
+fn url_with_side_effects_is_paused() {
+    for (file, header) in [("a.txt", ""), ("a.csv", "URL\n")] {
+        let text = format!("{header}https://a.example/logout\nhttps://a.example/health");
+        let imported = convert(&text, file).expect("read");
+        let enabled: Vec<bool> =
+            imported.monitors.iter().map(|monitor| monitor.spec().enabled).collect();
+        assert_eq!(enabled, [false, true], "{file}");
+    }
+}
+
+#[test]
 fn row_is_paused_if_it_writes_or_loses_a_setting() {
     for (heading, cell, is_active) in [
         ("Owner", "Ada", true),
