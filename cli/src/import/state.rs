@@ -7,6 +7,7 @@ use super::output::{FileStatus, OutputFile};
 use crate::print;
 use crate::session::to_yaml;
 use anyhow::{Context, Result, bail, ensure};
+use hyperverge_control_core::secrets::MARKER;
 use hyperverge_import::{ImportOutput, disk, name};
 use hyperverge_protocol::redaction::fields::names::is_secret;
 use serde::de::DeserializeOwned;
@@ -20,6 +21,7 @@ const FILE_PREFIX: &str = ".import-";
 const ALL_METHODS_OPTION: &str = "all_methods";
 const ALLOW_WRITES_OPTION: &str = "allow_writes";
 const APPROVED_WRITES_OPTION: &str = "approved_writes";
+const VALUES_OPTION: &str = "values";
 const HEADER_COMMENT: &str = "# The next `hyperverge import` into this directory reads this file. Commit it, and edit only `choices`.\n";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -129,6 +131,16 @@ impl ImportState {
                 _ => drop(self.saved_options.insert(name.clone(), value.clone())),
             }
         }
+
+        // Without the credential, the monitors would fall back to the document's example value.
+        if let Some(Value::Object(values)) = self.saved_options.get(VALUES_OPTION)
+            && let Some((name, _)) = values.iter().find(|(_, value)| **value == MARKER)
+        {
+            bail!(
+                "--value {name} is a credential, so it wasn't saved in {}. Pass it again, or use --value '{name}=${{VARIABLE}}'",
+                self.path.display()
+            );
+        }
         T::deserialize(json!(self.saved_options))
             .with_context(|| format!("could not read `choices` in {}", self.path.display()))
     }
@@ -213,22 +225,25 @@ impl ImportState {
         }
     }
 
-    fn has_credentials(&self, imported: &ImportOutput) -> bool {
-        let options = self.saved_options.values().filter_map(Value::as_object).flatten();
-        let (names, values): (Vec<&str>, Vec<&str>) = options
-            .filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)))
-            .filter(|(_, value)| !value.contains("${"))
-            .unzip();
-        names.into_iter().any(is_secret) || credentials::include_any(imported, &values)
+    /// Replaces each credential in `--value` with a marker, because the file is meant for Git.
+    fn redact_values(&mut self, imported: &ImportOutput) {
+        let Some(Value::Object(values)) = self.saved_options.get_mut(VALUES_OPTION) else { return };
+        for (name, value) in values {
+            if let Some(text) = value.as_str()
+                && !text.is_empty()
+                && !text.contains("${")
+                && (is_secret(name) || credentials::include_any(imported, &[text]))
+            {
+                *value = json!(MARKER);
+                print::stderr_line(&format!(
+                    "not saved: --value {name} is a credential, so the next import needs it again"
+                ));
+            }
+        }
     }
 
-    pub(super) fn write(&self, imported: &ImportOutput) -> Result<()> {
-        if self.has_credentials(imported) {
-            credentials::protect(&self.path);
-            print::stderr_line(
-                "Before you commit that file, import again with --value 'NAME=${VARIABLE}' for each credential.",
-            );
-        }
+    pub(super) fn write(&mut self, imported: &ImportOutput) -> Result<()> {
+        self.redact_values(imported);
         std::fs::write(&self.path, format!("{HEADER_COMMENT}{}", to_yaml(&json!(self))))
             .with_context(|| format!("could not write {}", self.path.display()))
     }

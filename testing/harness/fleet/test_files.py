@@ -513,7 +513,10 @@ class Files(FleetCase):
             private = [path.name for path in files if "sesame" in path.read_text()]
             self.assertCountEqual(re.findall(r"contains credentials: out/(\S+)", report), private)
             stems = [re.sub(r"-\w+\.secret\.yaml", "", name) for name in private]
-            self.assertCountEqual(stems, [".import-shop.yaml", *expected])
+            self.assertCountEqual(stems, expected)
+
+        without_value = self.run_cli("import", "postman", source, "--into", "out", codes=[1])
+        self.assertIn("--value k is a credential", without_value.stderr)
 
     def test_postman_import_protects_a_token_in_a_path(self):
         items = [
