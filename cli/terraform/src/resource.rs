@@ -267,7 +267,14 @@ impl<B: Backend> Resource<'_, B> {
 
         let name = request["name"].as_str().unwrap_or_default().to_owned();
         let may_create = is_new || kind.name == WINDOW;
-        let namesake = if may_create { self.remote.get(kind, &name).await? } else { None };
+        let namesake = if kind.name == WINDOW {
+            // The API rejects a name that several windows share.
+            self.remote.find_owned(kind, &name).await?.into_iter().next()
+        } else if is_new {
+            self.remote.get(kind, &name).await?
+        } else {
+            None
+        };
         let namesake_id = namesake.and_then(|namesake| namesake["id"].as_str().map(str::to_owned));
 
         match self.remote.write(request.clone(), take_over).await {

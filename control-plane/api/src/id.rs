@@ -56,13 +56,23 @@ pub(super) async fn resolve(
     {
         return Ok(id);
     }
-    // Window names aren't unique, so prefer a window of the caller's own teams.
-    if caller.is_team_editor && kind.path == v1::maintenance_windows::KIND.path {
+    // Window names aren't unique, so prefer a window of the caller's own teams, and never guess.
+    if kind.path == v1::maintenance_windows::KIND.path {
         let now = tx.now().await?;
-        for row in find_unfinished_windows(&mut tx, caller.organisation, segment, now).await? {
-            if teams::is_authorised(&mut tx, caller, &row).await? {
-                return Ok(row.suppression.id.as_uuid());
+        let windows = find_unfinished_windows(&mut tx, caller.organisation, segment, now).await?;
+        let mut own_ids = Vec::new();
+        for row in &windows {
+            if teams::is_authorised(&mut tx, caller, row).await? {
+                own_ids.push(row.suppression.id.as_uuid());
             }
+        }
+        if let [id] = own_ids[..] {
+            return Ok(id);
+        }
+        if windows.len() > 1 {
+            return Err(Problem::conflict(
+                "several maintenance windows have this name; use the window's ID instead",
+            ));
         }
     }
     let id = names.find_id(&mut tx, caller.organisation, segment).await?;

@@ -147,6 +147,12 @@ async fn reused_names_and_handovers_report_affected_resources() {
             let response = teams.send(&teams.search, request, monitor("search")).await;
             assert_eq!(response.status, 409, "{response:?}");
         }
+        let mut file = monitor("payments");
+        file["kind"] = json!("Monitor");
+        let request = json!({ "source": "git", "dry_run": true, "resources": [file] });
+        let plan = teams.allowed(&teams.payments, "POST /apply", request).await;
+        assert!(plan["items"][0]["warnings"].to_string().contains("already lists"), "{plan}");
+
         let created = teams.allowed(&teams.payments, "POST /monitors", monitor("payments")).await;
         assert!(created["warnings"].to_string().contains("already lists"), "{created}");
         let moved = teams.as_owner("PATCH /monitors/payments", monitor("search")).await;

@@ -10,7 +10,7 @@ use super::{ResourceKind, UpsertOutcome, unchanged};
 use crate::Problem;
 use crate::limits::MAX_APPLY_BATCH_BYTES;
 use crate::resource::Context;
-use crate::v1::monitors::{KIND, MonitorBatch};
+use crate::v1::monitors::{KIND, MonitorBatch, Referrers};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::sources::{self, Owner};
@@ -25,6 +25,8 @@ pub(super) struct ApplyBatch<'a> {
     pending_monitors: MonitorBatch,
     /// Total size of the pending monitors in the request body.
     pending_bytes: usize,
+    /// Loaded when a team editor first creates a monitor.
+    referrers: Option<Referrers>,
 }
 
 impl<'a> ApplyBatch<'a> {
@@ -34,6 +36,7 @@ impl<'a> ApplyBatch<'a> {
             prefetched_revisions: BTreeMap::new(),
             pending_monitors: MonitorBatch::default(),
             pending_bytes: 0,
+            referrers: None,
         }
     }
 
@@ -93,7 +96,8 @@ impl<'a> ApplyBatch<'a> {
                     self.flush(ctx).await?;
                 }
                 self.pending_bytes += resource.json_len();
-                return self.pending_monitors.add(ctx, draft).await;
+                let outcome = self.pending_monitors.add(ctx, draft).await?;
+                return self.warn_of_reused_name(ctx, kind, outcome).await;
             }
             Some(Some(stored_revision @ (id, _)))
                 if unchanged_monitors.get(&index) == Some(&stored_revision) =>
@@ -110,6 +114,23 @@ impl<'a> ApplyBatch<'a> {
             // Reset the buffer, because its cached monitor count does not include the monitor just
             // created.
             self.pending_monitors = MonitorBatch::default();
+        }
+        self.warn_of_reused_name(ctx, kind, outcome).await
+    }
+
+    /// Warns a team editor about the resources that already list a new monitor's name.
+    async fn warn_of_reused_name(
+        &mut self,
+        ctx: &mut Context<'_>,
+        kind: ResourceKind,
+        mut outcome: UpsertOutcome,
+    ) -> Result<UpsertOutcome, Problem> {
+        if ctx.caller.is_team_editor && kind == ResourceKind::Monitor && outcome.is_new {
+            let referrers = match &mut self.referrers {
+                Some(referrers) => referrers,
+                empty => empty.insert(Referrers::load(ctx.tx, ctx.organisation, None).await?),
+            };
+            outcome.feedback.warnings.extend(referrers.reused_name_warnings(&outcome.name));
         }
         Ok(outcome)
     }

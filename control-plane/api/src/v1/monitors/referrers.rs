@@ -55,10 +55,7 @@ pub(super) async fn team_warnings(
     let name = saved.view.spec.name.as_str();
     let referrers = Referrers::load(ctx.tx, ctx.organisation, Some(name)).await?;
     let Some(team) = &saved.former_team else {
-        let warning = |MonitorReference { kind, name, .. }: &MonitorReference| {
-            format!("the {} \"{name}\" already lists this monitor's name", kind.replace('-', " "))
-        };
-        return Ok(referrers.for_monitor(name).map(warning).collect());
+        return Ok(referrers.reused_name_warnings(name));
     };
     let mut warnings = vec![format!(
         "team {team}'s routes, SLOs, reports, silences and maintenance windows no longer cover \
@@ -117,6 +114,14 @@ impl Referrers {
     /// Returns the resources that reference the monitor called `name`.
     pub(in crate::v1) fn for_monitor(&self, name: &str) -> impl Iterator<Item = &MonitorReference> {
         self.0.iter().filter(move |(_, names)| names.contains(name)).map(|(resource, _)| resource)
+    }
+
+    /// Returns a warning for each resource that will include a new monitor called `name`.
+    pub(in crate::v1) fn reused_name_warnings(&self, name: &str) -> Vec<String> {
+        let warning = |MonitorReference { kind, name, .. }: &MonitorReference| {
+            format!("the {} \"{name}\" already lists this monitor's name", kind.replace('-', " "))
+        };
+        self.for_monitor(name).map(warning).collect()
     }
 }
 

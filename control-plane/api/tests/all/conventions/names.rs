@@ -117,6 +117,22 @@ async fn explicit_take_over_replaces_window_for_other_monitors() {
 }
 
 #[tokio::test]
+async fn ambiguous_window_name_is_rejected_until_one_window_ends() {
+    on_both_databases(async |store| {
+        let client = Client::new(store).await;
+        let ads = client.create(WINDOWS, &deploy_window("ads")).await;
+        let payments = client.create(WINDOWS, &deploy_window("payments")).await;
+        let by_name = "/maintenance-windows/deploy";
+        client.get(by_name).expect(409).await;
+        client.delete(by_name).expect(409).await;
+
+        assert!(client.delete(&payments).send().await.status.is_success());
+        assert_eq!(client.read(by_name).await, client.read(&ads).await);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn name_follows_window_that_put_replaces() {
     on_both_databases(async |store| {
         let client = Client::new(store).await;
