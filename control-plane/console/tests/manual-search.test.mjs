@@ -61,6 +61,24 @@ test("synonyms, typos and unfinished words find their page", () => {
   }
 });
 
+test("a heading, identifier or page topic is the first result", () => {
+  const expected = {
+    cronjob: "guides/monitor-a-job",
+    uninstall: "operations/install#uninstall",
+    "add user": "guides/people#invite-a-user",
+    "api key": "guides/people#api-tokens",
+    "exit codes": "reference/commands#exit-codes",
+    "pause monitor": "reference/monitors#pause-a-monitor",
+    "rename monitor": "reference/monitors#rename-a-monitor",
+    acknowledge_url: "reference/webhook-fields#body",
+    "status page": "guides/status-pages",
+    "maintenance window": "guides/maintenance",
+  };
+  const firstHit = (text) => search(text)[0]?.to.replace("/manual/", "");
+  const actual = Object.fromEntries(Object.keys(expected).map((text) => [text, firstHit(text)]));
+  assert.deepEqual(actual, expected);
+});
+
 test("a result links to the matching section, and quotes it as plain text", async () => {
   const searchPage = await indexFiles([
     ["a.md", "# Ferries\n\nIntro.\n\n## Tickets\n\nBuy one. Set `<b> & max_seats` to **two**."],

@@ -6,10 +6,13 @@ export interface Section {
   heading: string;
   anchor: string;
   text: string;
+  /** The names in inline code, such as `policy.quorum`, in lowercase. */
+  identifiers: string[];
 }
 
 const HEADING_PATTERN = /<h[2-6] id="[^"]*">.*?<\/h[2-6]>/s;
 const LINK_PATTERN = /<a href="\/ui([^"]*)">(.*?)<\/a>/gs;
+const IDENTIFIER_PATTERN = /(?<!<pre [^>]*>)<code>([\w.-]+)/g;
 const CHARACTER_BY_ENTITY: Record<string, string> = { amp: "&", lt: "<", gt: ">", quot: '"' };
 
 /** The renderer escapes all text, so every `<` starts a tag. */
@@ -32,4 +35,5 @@ export const splitSections = ({ headings, html }: ManualPage): Section[] =>
     heading: headings[index - 1]?.text ?? "",
     anchor: headings[index - 1]?.anchor ?? "",
     text: toPlainText(body),
+    identifiers: [...body.matchAll(IDENTIFIER_PATTERN)].map(([, name = ""]) => name.toLowerCase()),
   }));

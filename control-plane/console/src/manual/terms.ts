@@ -15,7 +15,8 @@ const STOP_WORDS = new Set(
 const PHRASES: [RegExp, string][] = [
   [/\b(?:log|sign)(?:s|ed|ged|ing|ging)?[ -](?:in|on)\b/g, "login"],
   [/\b(?:log|sign)(?:s|ed|ged|ing|ging)?[ -]out\b/g, "logout"],
-  [/\bapi keys?\b/g, "secret token"],
+  [/\bapi keys?\b/g, "api token"],
+  [/\bcronjob/g, "cron job"],
   [/\bpag(?:ed|ing)\b/g, "notified"],
 ];
 
@@ -31,7 +32,7 @@ const SYNONYM_GROUPS = [
   "container docker",
   "region location country continent africa america asia australia europe",
   "cpu core processor",
-  "create add",
+  "create add invite",
   "customer client",
   "delete remove",
   "disk storage",
@@ -84,6 +85,12 @@ const CONCEPT_BY_TERM = new Map(
 
 /** Returns a term that stands for the whole group of synonyms, if `term` is in one. */
 export const conceptOf = (term: string): string | undefined => CONCEPT_BY_TERM.get(term);
+
+/** Returns the same string for phrases that differ only in word order, word forms or synonyms. */
+export function toPhraseKey(phrase: string): string {
+  const terms = tokenize(phrase).map(toTerm);
+  return [...new Set(terms.map((term) => conceptOf(term) ?? term))].sort().join(" ");
+}
 
 export function toIndexTerms(word: string): string[] {
   const term = toTerm(word);
