@@ -17,6 +17,7 @@ use crate::runner::Prober;
 use crate::spool::Spool;
 use crate::startup::{self, EnrolledHost};
 use crate::status::Status;
+use crate::workers::Workers;
 use crate::{clock, host_name, limits, server, sockets};
 use anyhow::{Context, ensure};
 use hyperverge_agent_core::schedule::ConcurrencyLimits;
@@ -70,6 +71,7 @@ async fn run_components<P: Prober>(
             status: status.clone(),
             fallback: fallback.clone(),
             concurrency: concurrency_limits(config),
+            workers: Workers::new(config.runtime.workers as usize)?,
         },
         prober.clone(),
     );

@@ -7,7 +7,7 @@
 use hyperverge_platform::os;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use rustix::time::clock_gettime;
+use rustix::time::{ClockId, clock_gettime};
 use std::time::{Duration, Instant};
 
 /// Reads the monotonic clock. Use this for durations, never for timestamps.
@@ -40,6 +40,11 @@ pub fn boot_us() -> i64 {
 /// Returns the milliseconds since boot, including time spent suspended.
 pub fn boot_ms() -> i64 {
     boot_us() / 1_000
+}
+
+/// Returns the CPU time that all threads of this process have used.
+pub fn cpu_time() -> Duration {
+    clock_gettime(ClockId::ProcessCPUTime).try_into().unwrap_or_default()
 }
 
 /// Simultaneous readings of the boot clock and the monotonic clock, which stops during suspend.

@@ -107,8 +107,7 @@ pub struct Domains {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Runtime {
-    /// Number of worker threads, capped at the number of available CPUs. With 1, everything except
-    /// disk I/O runs on a single thread.
+    /// Number of threads that run checks while the agent is busy, capped at the number of CPUs.
     pub workers: u32,
 }
 

@@ -42,6 +42,7 @@ mod sockets;
 pub mod spool;
 mod startup;
 pub mod status;
+pub mod workers;
 
 /// Returns this machine's hostname, or an empty string if none is set.
 pub fn host_name() -> String {

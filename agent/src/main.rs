@@ -145,7 +145,7 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
                 return Ok(ExitCode::SUCCESS);
             }
             let token = if token == "-" { read_token()? } else { token };
-            let outcome = build_runtime(&config)?.block_on(enroll::enroll(&config, &token))?;
+            let outcome = build_runtime()?.block_on(enroll::enroll(&config, &token))?;
             print_line(&format!(
                 "enrolled agent {} in region {}",
                 outcome.agent_id, outcome.region
@@ -154,7 +154,7 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
         }
         Command::RotateKey => {
             let config = config()?;
-            let key = build_runtime(&config)?.block_on(rotate_key::rotate_key(&config))?;
+            let key = build_runtime()?.block_on(rotate_key::rotate_key(&config))?;
             print_line(&format!(
                 "rotated the key for agent {}; the new fingerprint is {}",
                 key.agent_id,
@@ -164,7 +164,7 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
         }
         Command::Doctor => {
             let config = config()?;
-            let findings = build_runtime(&config)?.block_on(doctor::diagnose(&config));
+            let findings = build_runtime()?.block_on(doctor::diagnose(&config));
             for finding in &findings {
                 print_line(&format!(
                     "{:<4} {:<9} {}",
@@ -207,7 +207,7 @@ fn run(config: &Config) -> anyhow::Result<ExitCode> {
     hyperverge_platform::open_files::raise_limit();
 
     let prober = Arc::new(RealProber::new(config)?);
-    build_runtime(config)?.block_on(async {
+    build_runtime()?.block_on(async {
         let stop = CancellationToken::new();
         // Handle SIGXFSZ, so that exceeding the file size limit fails the spool write instead of
         // killing the process.
@@ -227,17 +227,9 @@ fn run(config: &Config) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Builds a runtime with at most one worker per available CPU. On a single CPU, handing work
-/// between threads costs more than the checks themselves.
-fn build_runtime(config: &Config) -> anyhow::Result<Runtime> {
-    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-    let workers = cpus.min(config.runtime.workers as usize);
-    let mut builder =
-        if workers == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
-    if workers > 1 {
-        builder.worker_threads(workers);
-    }
-    builder.enable_all().build().context("cannot start the runtime")
+/// Builds the main thread's runtime. A busy agent runs its checks on other threads.
+fn build_runtime() -> anyhow::Result<Runtime> {
+    Builder::new_current_thread().enable_all().build().context("cannot start the runtime")
 }
 
 fn print_status(config: &Config, json: bool) -> anyhow::Result<ExitCode> {
@@ -251,7 +243,7 @@ fn print_status(config: &Config, json: bool) -> anyhow::Result<ExitCode> {
 /// Sends an HTTP request to the agent running on this host.
 fn query_local_agent(config: &Config, path: &str) -> anyhow::Result<String> {
     let address = server::local_address(config)?;
-    let result = build_runtime(config)?.block_on(async {
+    let result = build_runtime()?.block_on(async {
         tokio::time::timeout(limits::HEALTHCHECK_TIMEOUT, server::request(address, path)).await
     });
     let response =

@@ -24,6 +24,7 @@ use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 /// Runs checks on behalf of the runner.
@@ -143,11 +144,12 @@ impl<P: Prober> Runner<P> {
         due_check: DueCheck<Arc<Check<P::Prepared>>>,
         offset_us: Option<i64>,
         queue_timer: SpawnGuard,
+        runtime: &Handle,
     ) {
         let prober = self.prober.clone();
         let results = self.results.clone();
         let metrics = self.metrics.clone();
-        tokio::spawn(async move {
+        runtime.spawn(async move {
             let started_at = ClockReading::now();
             queue_timer.mark_polled(started_at.monotonic);
             let observation =

@@ -25,6 +25,7 @@ use crate::metrics::{CONFIRMATION_ACCEPTED, DROPPED_BUFFER_FULL, Metrics};
 use crate::runner::{Check, CompletedCheck, Prober, Runner};
 use crate::spool::{SealReport, SealRequest, Spool};
 use crate::status::Status;
+use crate::workers::Workers;
 use crate::{clock, durable, limits};
 use hyperverge_agent_core::batch::Batcher;
 use hyperverge_agent_core::clock::{ControlClock, SavedOffset};
@@ -73,6 +74,7 @@ pub struct EngineContext {
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
     pub concurrency: ConcurrencyLimits,
+    pub workers: Workers,
     pub fallback: FallbackHandle,
 }
 
@@ -259,10 +261,11 @@ impl<P: Prober> Engine<P> {
     fn drain_effects(&mut self, now: Now) {
         let offset_us = self.clock.offset_us();
         let spawned_at = clock::monotonic();
+        let runtime = self.context.workers.select(spawned_at);
         while let Some(effect) = self.schedule.poll_effect() {
             match effect {
                 Effect::Start(due) => {
-                    self.runner.start(due, offset_us, self.tick.track_spawn(spawned_at))
+                    self.runner.start(due, offset_us, self.tick.track_spawn(spawned_at), &runtime)
                 }
                 Effect::Missed(missed) => self.handle_missed(missed, now.boot_ms),
             }

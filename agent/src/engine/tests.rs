@@ -105,6 +105,7 @@ async fn checks_keep_running_while_many_new_monitors_are_loaded() {
     let (spool, recovered) =
         Spool::open(state.path(), limits, key.into(), boot_id, metrics.clone()).expect("a spool");
     let context = EngineContext {
+        workers: Workers::default(),
         fallback: Default::default(),
         state_dir: state.path().to_owned(),
         boot_id,

@@ -12,6 +12,7 @@ use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSetti
 use hyperverge_agent::runner::Prober;
 use hyperverge_agent::spool::{self, Spool};
 use hyperverge_agent::status::Status;
+use hyperverge_agent::workers::Workers;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::schedule::ConcurrencyLimits;
 use hyperverge_agent_core::spool::SpoolLimits;
@@ -146,6 +147,7 @@ impl OverloadRun {
             observations: Mutex::default(),
         });
         let engine_context = EngineContext {
+            workers: Workers::default(),
             fallback: Default::default(),
             state_dir: state_dir.path().to_owned(),
             boot_id,
