@@ -41,28 +41,18 @@ impl Worker for SecretRefresher {
 /// requests and isn't needed for correctness.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
-    let mut tx = shared.store.begin_unsynced().await?;
-    let lease_duration = settings.secrets.refresh_interval() / 2;
-    if leases::acquire(
-        &mut tx,
-        OrganisationId::nil(),
-        table::SECRETS.name,
-        shared.instance_id,
-        lease_duration,
-    )
-    .await?
-    .is_none()
-    {
-        return Ok(());
-    }
+    let mut tx = shared.store.read().await?;
     let organisations = organisations::list_ids(&mut tx).await?;
     let primary = organisations::primary_id(&mut tx).await?;
-    tx.commit().await?;
+    drop(tx);
 
     let managers = SecretManagers::new(&settings, shared.roots());
     for organisation in organisations {
         let secrets =
             named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
+        if !secrets.is_empty() && !acquire_lease(shared).await? {
+            return Ok(());
+        }
         let reader = SecretReader { organisation, primary };
         let values =
             managers.fetch_all(reader, secrets.iter().filter_map(parse_source).collect()).await;
@@ -80,6 +70,16 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
         update_incidents(shared, organisation).await?;
     }
     Ok(())
+}
+
+async fn acquire_lease(shared: &Shared) -> Result<bool, StoreError> {
+    let duration = shared.settings().secrets.refresh_interval() / 2;
+    let name = table::SECRETS.name;
+    let mut tx = shared.store.begin_unsynced().await?;
+    let lease =
+        leases::acquire(&mut tx, OrganisationId::nil(), name, shared.instance_id, duration).await?;
+    tx.commit().await?;
+    Ok(lease.is_some())
 }
 
 fn parse_source(secret: &StoredSecret) -> Option<SecretSource> {

@@ -1,8 +1,8 @@
 //! The table of periodic tasks, with the role, period, signal, lease and throttling of each.
 
 use crate::limits::{
-    CONFIRMATION_POLL_INTERVAL, IDLE_CHECK_INTERVAL, IDLE_POLL_INTERVAL, KEY_POLL_INTERVAL,
-    STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL,
+    CONFIRMATION_POLL_INTERVAL, IDLE_CHECK_INTERVAL, IDLE_POLL_INTERVAL, IDLE_UPKEEP_PERIOD,
+    KEY_POLL_INTERVAL, STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL,
 };
 use crate::task::{Cooldown, OnStop, Pause, Task, TaskBody, TaskContext};
 use crate::{
@@ -47,7 +47,7 @@ tasks! {
 
     /// In idle mode, the gateway does this in its own commit.
     PRESENCE = "presence" every seconds(2), stateless!(|context| presence::run_once(&context.shared, context.shared.instance_id)),
-        role: Some(Role::Api);
+        role: Some(Role::Api), idle_period: IDLE_UPKEEP_PERIOD;
     JOB_REPORTS = "job_reports" every seconds(5), stateless!(|context| job_reports::run_once(&context.shared)),
         role: Some(Role::Api), signal: Some(|signals| &signals.heartbeat_pings),
         is_enabled: |context| context.shared.store.dialect() == Dialect::Sqlite;
@@ -131,8 +131,6 @@ tasks! {
 }
 
 const CORRELATOR_PERIOD: Duration = Duration::from_millis(500);
-/// The idle period of tasks that no alert waits for.
-const IDLE_UPKEEP_PERIOD: Duration = seconds(300);
 
 /// Throttles a task that is working through a backlog. The maximum pause must be shorter than the
 /// task's lease.

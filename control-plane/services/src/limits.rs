@@ -128,6 +128,8 @@ pub const TRACE_REQUEST_TIMEOUT: TimeDelta = TimeDelta::from_secs(8);
 pub const FAULT_REMINDER_INTERVAL: Duration = Duration::from_mins(10);
 /// How long after the last event a process may become idle.
 pub const IDLE_AFTER: Duration = Duration::from_secs(5);
+/// How often an idle process does work that no alert waits for.
+pub const IDLE_UPKEEP_PERIOD: Duration = Duration::from_mins(5);
 /// How often an idle process records that it is alive. Must be well below
 /// `GATEWAY_TIMEOUT`.
 pub const IDLE_KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);

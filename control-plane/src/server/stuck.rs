@@ -6,7 +6,7 @@
 
 use crate::limits::{STUCK_CHECK_INTERVAL, STUCK_THRESHOLD};
 use hyperverge_control_base::{clock, telemetry};
-use hyperverge_control_services::limits::IDLE_POLL_INTERVAL;
+use hyperverge_control_services::limits::IDLE_UPKEEP_PERIOD;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{Store, StoreError, leases};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -30,7 +30,7 @@ impl StuckDetector {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = shared.idle.sleep(STUCK_CHECK_INTERVAL, IDLE_POLL_INTERVAL) => {}
+                () = shared.idle.sleep(STUCK_CHECK_INTERVAL, IDLE_UPKEEP_PERIOD) => {}
             }
             self.check(&shared.store, &mut failing_since, STUCK_THRESHOLD).await;
         }
