@@ -260,14 +260,15 @@ impl SpoolMetrics {
                 "agent_batches_sealed_total",
                 "lane",
                 &lanes,
-                "Result batches written to disk.",
+                "Result batches written to disk, by lane: live (current results) or backlog \
+                 (results buffered while disconnected).",
             ),
             batches_acknowledged_total: counter_vec(
                 registry,
                 "agent_batches_acknowledged_total",
                 "lane",
                 &lanes,
-                "Result batches acknowledged by the control plane.",
+                "Result batches acknowledged by the control plane, by lane: live or backlog.",
             ),
             results_rejected_total: counter(
                 registry,
@@ -291,7 +292,7 @@ impl SpoolMetrics {
                 "agent_spool_batches",
                 "lane",
                 &lanes,
-                "Result batches awaiting acknowledgement, by queue.",
+                "Result batches awaiting acknowledgement, by lane: live or backlog.",
             ),
             corrupt_records_total: counter(
                 registry,

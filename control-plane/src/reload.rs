@@ -109,7 +109,13 @@ impl ConfigReloader {
             warn!(%error, "failed to change the log level");
         }
 
-        let changed = changed_keys(&self.settings, &settings).join(", ");
+        let effective = self.bound_addresses.apply_to(settings.clone(), &new_config.sources);
+        let mut changed = changed_keys(&self.settings, &settings);
+        // The first registration on a single host applies its URL without a reload.
+        if effective.server.public_url == shared.settings().server.public_url {
+            changed.retain(|key| key != "server.public_url");
+        }
+        let changed = changed.join(", ");
         let needs_restart = changed_keys(&settings, &new_config.settings).join(", ");
         let old_certificate = std::mem::replace(&mut self.certificate, new_config.certificate);
         self.publish_certificate(tls);
@@ -121,7 +127,7 @@ impl ConfigReloader {
         }
 
         shared.set_roots(new_config.roots.with_host_store());
-        shared.set_settings(self.bound_addresses.apply_to(settings.clone(), &new_config.sources));
+        shared.set_settings(effective);
         self.settings = settings;
         info!(changed, "configuration reloaded");
         if !needs_restart.is_empty() {

@@ -172,8 +172,11 @@ impl Plan {
         for item in outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused))
         {
             let resource = item.index.and_then(|index| self.resources.get(index));
-            errors
-                .extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
+            for error in &item.errors {
+                // Without a colon, "shop name belongs to" would be hard to read.
+                let colon = if error.field == "name" && !item.name.is_empty() { ":" } else { "" };
+                errors.push(with_location(resource, &format!("{}{colon}", item.name), error));
+            }
         }
 
         let detail = if errors.len() >= MAX_REPORTED_ERRORS {

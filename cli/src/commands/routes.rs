@@ -31,7 +31,8 @@ const FLAGS: &[Flag] = &[
     Flag::list(
         "scope",
         "SCOPE",
-        "Only match these scopes: local, regional or global. Defaults to regional,global",
+        "Only match these scopes: local, regional or global. Defaults to regional, global and \
+         lasting local failures",
     )
     .field("match.scope"),
     Flag::list(

@@ -5,6 +5,7 @@ use crate::print::{self, display_or_empty};
 use crate::times;
 use anyhow::Result;
 use hyperverge_api_types::{Flapping, Incident, IncidentEnd, IncidentRegion};
+use hyperverge_control_core::notification::explain_reason;
 
 pub(super) async fn run(args: IncidentArgs) -> Result<()> {
     let (client, incident_path) = args.incident.resolve().await?;
@@ -35,7 +36,8 @@ pub(super) fn print_incident(incident: &Incident) {
     }
 
     for IncidentRegion { region, state, reason, .. } in &incident.regions {
-        print::line(&format!("  {region:<13}{state} {}", display_or_empty(reason)));
+        let reason = reason.as_deref().map(|code| format!(": {}", explain_reason(code)));
+        print::line(&format!("  {region:<12} {state}{}", display_or_empty(&reason)));
     }
     incident.paths.iter().for_each(crate::paths::print_path);
 }

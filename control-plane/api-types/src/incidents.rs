@@ -123,8 +123,10 @@ pub struct IncidentRegion {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct GroupCause {
     /// What the incidents have in common: `parent` (a monitor that the members depend on),
-    /// `certificate`, `host`, `address`, `network`, `region` or `failure` (only their error).
+    /// `token_server`, `certificate`, `host`, `address`, `network`, `region`, `upgrade` (of
+    /// HyperVerge) or `failure` (only their error).
     pub kind: String,
+    /// The shared value, such as the parent monitor's name or the host name.
     pub value: String,
 }
 

@@ -118,7 +118,7 @@ pub struct RouteMatch {
     /// The severities to match: `critical`, `warning` or `info`. If empty, all severities match.
     pub severity: Vec<Severity>,
     /// How widespread the incident must be: `local`, `regional` or `global`. If empty, `regional`
-    /// and `global` incidents match.
+    /// and `global` incidents match, and so do `local` failures that last.
     pub scope: Vec<Scope>,
     /// What the incident must be about: `monitor`, `agent`, `region`, `database`, `channel`,
     /// `secret`, `latency` or `objective`. If empty, only `monitor` incidents match.

@@ -65,10 +65,9 @@ pub async fn restore(
     let archive_name =
         utc(clock::wall().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let key_files = key_files_to_write(settings, &keys)?;
-    let predates_rotation = predates_rotation(settings, &keys);
     let restorer = Restorer { settings, file, keys: &keys, key_files, options, archive_name };
 
-    let (Preparation { cleanup, revocations }, archived_paths) =
+    let (Preparation { cleanup, revocations, predates_rotation }, archived_paths) =
         match (manifest.contents, sqlite_file(settings.database.url.expose())) {
             (BackupContents::Database, Some(database)) => {
                 restorer.restore_sqlite(&manifest, &database).await?
@@ -89,8 +88,9 @@ pub async fn restore(
 }
 
 /// Returns `true` if the host has a key for agents that the backup lacks. A host that shares no key
-/// with the backup is a fresh installation, whose keys the agents have never seen.
-fn predates_rotation(settings: &Settings, backup_keys: &Keys) -> bool {
+/// with the backup is fresh, and agents have never seen its keys, unless its database is of the
+/// same installation as the backup.
+fn predates_rotation(settings: &Settings, backup_keys: &Keys, is_same_installation: bool) -> bool {
     let mut has_shared_key = false;
     let mut has_newer_key = false;
     for kind in KeyKind::ALL {
@@ -100,7 +100,7 @@ fn predates_rotation(settings: &Settings, backup_keys: &Keys) -> bool {
             has_newer_key |= !is_in_backup && kind.is_used_by_agents();
         }
     }
-    has_shared_key && has_newer_key
+    has_newer_key && (has_shared_key || is_same_installation)
 }
 
 /// Returns the key files to write. Fails if a key set inline in the configuration doesn't match the
@@ -133,6 +133,7 @@ fn key_files_to_write(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, 
 struct Preparation {
     cleanup: CleanupSummary,
     revocations: RevocationReport,
+    predates_rotation: bool,
 }
 
 /// The source, destination and options of a restore.
@@ -240,7 +241,10 @@ impl Restorer<'_> {
                 backups::mark_as_drill(&mut tx).await?;
             }
             tx.commit().await?;
-            Ok(Preparation { cleanup, revocations })
+
+            let is_same = manifest::read_installation(self.file).await == Some(tag);
+            let predates_rotation = predates_rotation(self.settings, self.keys, is_same);
+            Ok(Preparation { cleanup, revocations, predates_rotation })
         };
         let preparation = prepare.await;
         store.close().await;

@@ -77,7 +77,7 @@ impl KeysCommand {
 
         // Check for keys before opening the store, which would create an empty database.
         let has_keys = !crate::backup::fingerprints::load(url).await?.is_empty();
-        ensure!(has_keys, "this database has no keys yet; check --config and database.url");
+        ensure!(has_keys, "this database has no keys yet; check --config, --data and database.url");
         if matches!(self, Self::Reset { .. }) {
             crate::backup::other_sessions::ensure_not_in_use(&settings).await?;
         }

@@ -241,6 +241,13 @@ class Files(FleetCase):
         stderr = self.run_cli("apply", "-f", "b", "--yes", "--prune", codes=[5]).stderr
         self.assertIn("a/shop.json:1 defines the same name differently", stderr)
 
+    def test_ownership_error_separates_the_resource_from_its_field(self) -> None:
+        self.start_control_plane()
+        self.write_monitor("a/shop.json")
+        self.apply("a")
+        stderr = self.run_cli("apply", "-f", "a", "--yes", "--source", "other", codes=[5]).stderr
+        self.assertIn("shop: name belongs to a resource managed by the source", stderr)
+
     def test_prune_spares_other_directories_without_git(self) -> None:
         self.start_control_plane()
         for path in ("a/a1.json", "a/a2.json", "b/b1.json", "../generated.json"):

@@ -96,6 +96,13 @@ class OneHostCommand(FleetCase):
         wait_for(f"healthy to be {is_healthy}", has_expected_health)
         self.assertTrue(self.api.responds_ok("/ready"))
 
+    def test_reload_does_not_report_the_registration_url_as_changed(self) -> None:
+        process = self.start_one_host()
+        self.assertEqual(self.register(setup_code=self.read_setup_code()), 201)
+        process.send_signal(signal.SIGHUP)
+        wait_for("the reload", lambda: "configuration reloaded" in self.log.read_text())
+        self.assertIn('"configuration reloaded","changed":""', self.log.read_text())
+
     def test_healthcheck_fails_while_the_agent_cannot_start(self) -> None:
         self.start_one_host(agent_settings="egres.allow = []")
         self.wait_for_health(False)

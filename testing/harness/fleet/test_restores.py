@@ -34,6 +34,29 @@ class Restores(FleetCase):
         self.api.log_in()
         self.wait_for_new_result(monitor, 30, "a result after the restore")
 
+    def test_restore_warns_even_if_every_key_was_replaced(self) -> None:
+        self.start_control_plane()
+        passphrase_file = self.directory / "passphrase"
+        passphrase_file.write_text("for this test only")
+        arguments = (self.directory / "backup", "--passphrase-file", passphrase_file)
+        self.control_plane.run("backup", *arguments)
+        for kind in ("link", "assignment", "session", "wrapping"):
+            self.control_plane.run("keys", "rotate", kind)
+            wait_for(
+                "the new key to be in use",
+                lambda: "You can retire" in self.control_plane.run("keys", "list"),
+            )
+            self.control_plane.run("keys", "retire", kind, "--force")
+
+        self.control_plane.shut_down()
+        output = self.control_plane.run("restore", "--replace", "--ignore-revocations", *arguments)
+        self.assertIn("re-enrol every agent", output)
+
+    def test_keys_list_suggests_the_data_flag_for_an_unknown_database(self) -> None:
+        self.start_control_plane()
+        setting = f"database.url=sqlite://{self.directory}/absent.db"
+        self.assertIn("--data", self.control_plane.call("keys", "list", "--set", setting).stderr)
+
     def test_revoked_agent_stays_revoked_and_rotated_key_keeps_working(self) -> None:
         self.start_control_plane()
         rotated = self.installation.connect_agent("east")

@@ -15,7 +15,7 @@ pub struct LikelyCause {
     pub name: Option<String>,
     /// The addresses, header values or certificate fingerprints of the failing checks.
     pub failing: Vec<String>,
-    /// The values that the good checks have instead. Empty if only some backends fail.
+    /// The values that the healthy checks have instead. Empty if only some backends fail.
     pub healthy: Vec<String>,
 }
 

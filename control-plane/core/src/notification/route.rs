@@ -109,8 +109,8 @@ pub struct RouteMatcher {
     pub selector: Selector,
     /// The severities to match. An empty list matches every severity.
     pub severity: Vec<Severity>,
-    /// The scopes to match. An empty list matches `regional` and `global` for monitors, and every
-    /// scope for agents and regions.
+    /// The scopes to match. An empty list matches `regional`, `global` and lasting `local`
+    /// failures for monitors, and every scope for agents and regions.
     pub scope: Vec<Scope>,
     /// What the incident must be about, such as a monitor, agent or region. An empty list matches
     /// monitors only.

@@ -83,7 +83,7 @@ impl RegionCoverage {
             regions_by_site.entry(site).or_default().insert(region.clone());
         }
 
-        let mut assessment = self.assess_sites(regions_by_site.len());
+        let mut explanation = String::new();
         let shared = regions_by_site.iter().filter(|(_, regions)| regions.len() > 1);
         for (site, regions) in shared.take(MAX_LISTED) {
             let origin = match site {
@@ -91,22 +91,25 @@ impl RegionCoverage {
                 _ => "the control plane's host".to_owned(),
             };
             let names = format_names(regions);
-            assessment.summary += &format!(
-                " These regions count as one, because they connect from {origin}: {names}."
+            explanation += &format!(
+                "These regions count as one, because they connect from {origin}: {names}. "
             );
         }
+
+        let mut assessment = self.assess_sites(regions_by_site.len());
+        assessment.summary.insert_str(0, &explanation);
         assessment
     }
 
     fn assess_sites(&self, site_count: usize) -> Assessment {
         let summary = match site_count {
             0 => "No region has an agent online.",
-            1 => "Only 1 region has an agent online, so its network problems look like outages.",
+            1 => "Only 1 independent region is online, so its network problems look like outages.",
             2 => {
-                "Only 2 regions have an agent online, so alerts are delayed if either goes offline."
+                "Only 2 independent regions are online, so alerts are delayed if one goes offline."
             }
             count if self.gaps.is_empty() => {
-                return Assessment::ready(format!("{count} regions have an agent online."));
+                return Assessment::ready(format!("{count} independent regions are online."));
             }
             _ => {
                 return Assessment::not_ready(
@@ -141,8 +144,8 @@ mod tests {
             ("eu=127.0.0.2 us=::1 ap=", "the control plane's host"),
         ] {
             let Assessment { summary, fix } = assess(agents);
-            assert!(fix.is_some() && summary.starts_with("Only 2 regions"), "{summary}");
-            assert!(summary.ends_with(&format!("connect from {origin}: eu, us.")), "{summary}");
+            let expected = format!("connect from {origin}: eu, us. Only 2 independent regions");
+            assert!(fix.is_some() && summary.contains(&expected), "{summary}");
         }
     }
 
@@ -156,7 +159,7 @@ mod tests {
         ] {
             assert_eq!(
                 assess(agents),
-                Assessment::ready("3 regions have an agent online."),
+                Assessment::ready("3 independent regions are online."),
                 "{agents}"
             );
         }

@@ -125,7 +125,7 @@ async fn check_incident_commands(cli: &CliRunner, client: &Client) -> Result<()>
     let details = cli.run_ok(&["monitors", "show", "checkout"]).await?;
     ensure!(details.starts_with("checkout is down since "), "{details}");
 
-    cli.run_ok(&["incidents", "ack", "checkout"]).await?;
+    ensure!(cli.run_ok(&["incidents", "ack", "checkout"]).await?.contains("  down: "));
     ensure!(cli.run_json(&["incidents", "unack", "checkout"]).await?["state"] == "open");
     for duration in ["1h", "2h"] {
         cli.run_ok(&["incidents", "silence", "checkout", "--for", duration]).await?;

@@ -19,17 +19,17 @@ struct Field<'a> {
 
 pub(super) fn render(source: &str, name: &str) -> Result<String> {
     let fields = parse_struct(source, name).with_context(|| format!("no struct {name}"))?;
-    let mut table = String::from("| Field | Description |\n|---|---|\n");
-    write_rows(source, &fields, "", &mut table)?;
-    Ok(table)
+    let mut list = String::new();
+    write_rows(source, &fields, "", &mut list)?;
+    Ok(list)
 }
 
-fn write_rows(source: &str, fields: &[Field<'_>], prefix: &str, table: &mut String) -> Result<()> {
+fn write_rows(source: &str, fields: &[Field<'_>], prefix: &str, list: &mut String) -> Result<()> {
     for field in fields {
         let mut type_names = field.rust_type.split(|ch: char| !ch.is_alphanumeric());
         let children = type_names.find_map(|name| parse_struct(source, name)).unwrap_or_default();
         if field.is_flattened {
-            write_rows(source, &children, prefix, table)?;
+            write_rows(source, &children, prefix, list)?;
             continue;
         }
 
@@ -43,10 +43,11 @@ fn write_rows(source: &str, fields: &[Field<'_>], prefix: &str, table: &mut Stri
             if names.is_empty() { String::new() } else { format!(" {{{}}}", names.join(", ")) };
 
         let description = resolve_constants(source, &field.comment.join(" "))?;
-        if !description.is_empty() || !braces.is_empty() {
-            writeln!(table, "| `{path}{braces}` | {description} |")?;
+        ensure!(!description.is_empty() || braces.is_empty(), "`{path}` needs a doc comment");
+        if !description.is_empty() {
+            writeln!(list, "- `{path}{braces}`: {description}")?;
         }
-        write_rows(source, &described, &format!("{path}."), table)?;
+        write_rows(source, &described, &format!("{path}."), list)?;
     }
     Ok(())
 }
@@ -125,13 +126,13 @@ struct Late {
 
     #[test]
     fn lists_nested_renamed_and_flattened_fields() {
-        let table = render(SOURCE, "Body").unwrap();
+        let list = render(SOURCE, "Body").unwrap();
         assert_eq!(
-            table.lines().skip(2).collect::<Vec<_>>(),
+            list.lines().collect::<Vec<_>>(),
             [
-                "| `type[] {id}` | Up to 30 members. |",
-                "| `type[].since_ms` | The start. |",
-                "| `by` | The delay. |"
+                "- `type[] {id}`: Up to 30 members.",
+                "- `type[].since_ms`: The start.",
+                "- `by`: The delay."
             ]
         );
     }

@@ -15,19 +15,19 @@ const TYPES: [&str; 3] = ["counter", "histogram", "gauge"];
 
 pub(super) fn render(source: &str) -> Result<String> {
     let tokens: TokenStream = source.parse().map_err(|error| anyhow!("invalid Rust: {error}"))?;
-    let mut table = String::from("| Metric | Type | Description |\n|---|---|---|\n");
-    write_rows(tokens, &mut table)?;
-    Ok(table)
+    let mut list = String::new();
+    write_rows(tokens, &mut list)?;
+    Ok(list)
 }
 
-fn write_rows(tokens: TokenStream, table: &mut String) -> Result<()> {
+fn write_rows(tokens: TokenStream, list: &mut String) -> Result<()> {
     let mut function = String::new();
     for token in tokens {
         if let TokenTree::Group(group) = &token {
             let is_call = group.delimiter() == Delimiter::Parenthesis;
             match format_row(if is_call { &function } else { "" }, &group.stream()) {
-                Some(row) => writeln!(table, "{row}")?,
-                None => write_rows(group.stream(), table)?,
+                Some(row) => writeln!(list, "{row}")?,
+                None => write_rows(group.stream(), list)?,
             }
         } else if let Some(name) = string_value(&token).filter(|text| is_name(text)) {
             let is_metric = NAME_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
@@ -39,7 +39,7 @@ fn write_rows(tokens: TokenStream, table: &mut String) -> Result<()> {
     Ok(())
 }
 
-/// Returns the table row, or `None` if `arguments` don't declare a metric.
+/// Returns the list item, or `None` if `arguments` don't declare a metric.
 fn format_row(function: &str, arguments: &TokenStream) -> Option<String> {
     let mut strings = arguments.clone().into_iter().filter_map(|token| string_value(&token));
     let name = strings.next().filter(|name| is_name(name))?;
@@ -49,7 +49,7 @@ fn format_row(function: &str, arguments: &TokenStream) -> Option<String> {
     labels.retain(|text| is_name(text) && *text != name);
     let declared_type = TYPES.into_iter().find(|word| function.contains(word));
     let selector = if labels.is_empty() { name } else { format!("{name}{{{}}}", labels.join(",")) };
-    Some(format!("| `{selector}` | {} | {help} |", declared_type.unwrap_or("gauge")))
+    Some(format!("- `{selector}` ({}): {help}", declared_type.unwrap_or("gauge")))
 }
 
 /// Returns all string literals, except those in blocks, which compute values instead of labels.
@@ -87,10 +87,10 @@ mod tests {
                 by kind.", [("kind", kinds())]);
             Family { name: "probe_up", help: "Up.", values: || { "other" } };
         }"#;
-        let table = render(source).unwrap();
+        let list = render(source).unwrap();
         assert_eq!(
-            table.lines().skip(2).collect::<Vec<_>>(),
-            ["| `sent_total{kind}` | counter | Sent, by kind. |", "| `probe_up` | gauge | Up. |"]
+            list.lines().collect::<Vec<_>>(),
+            ["- `sent_total{kind}` (counter): Sent, by kind.", "- `probe_up` (gauge): Up."]
         );
     }
 

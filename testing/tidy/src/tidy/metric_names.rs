@@ -1,6 +1,6 @@
 //! Checks that alerts and dashboards only use metrics that HyperVerge exports.
 //!
-//! The names come from the first column of the generated metrics reference. Histograms are listed
+//! The names come from the list items of the generated metrics reference. Histograms are listed
 //! by their base name, and queried with `_bucket`, `_sum` or `_count`. Series produced by recording
 //! rules may also be used.
 
@@ -55,11 +55,7 @@ fn is_known(name: &str, known_metrics: &BTreeSet<&str>) -> bool {
 }
 
 fn documented_metrics(page: &str) -> BTreeSet<&str> {
-    page.lines()
-        .filter_map(|line| line.trim_start().strip_prefix('|')?.split('|').next())
-        .flat_map(|names| names.split('`').skip(1).step_by(2))
-        .map(|name| name.split('{').next().unwrap_or(name))
-        .collect()
+    page.lines().filter_map(|line| line.strip_prefix("- `")?.split(['`', '{']).next()).collect()
 }
 
 /// Extracts the PromQL expressions and their line numbers from a rule file (`expr: …`, possibly
@@ -101,7 +97,7 @@ mod tests {
     use super::*;
 
     const PAGE: &str =
-        "| name | is |\n|---|---|\n| `probe_success{region}` | x |\n| `ingest_seconds` | x |\n";
+        "- `probe_success{region}` (gauge): Not `gone`.\n- `ingest_seconds` (histogram): x\n";
 
     fn check_file(path: &str, text: &str) -> Vec<(usize, String)> {
         let tree = Tree::from_files(&[(METRICS_REFERENCE, PAGE), (path, text)]);

@@ -44,7 +44,8 @@ pub(super) struct WebhookData<'a> {
     /// The monitor's target.
     target: &'a Option<String>,
     /// `down`, `degraded` or `unknown`. A failure below the quorum is reported as `degraded`, and
-    /// an unconfirmed outage as `down`.
+    /// an unconfirmed outage as `down`. A recovery keeps the outage's verdict, so use `state` to
+    /// recognise one.
     verdict: &'a str,
     /// `local`, `regional` or `global`.
     scope: &'a str,
