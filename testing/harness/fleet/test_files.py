@@ -312,7 +312,7 @@ class Files(FleetCase):
 
         revisions_before = self.revisions_by_id()
         stderr = self.run_cli("diff", "-f", ".", codes=[5]).stderr
-        self.assertRegex(stderr, r"b.json:1: manual name.*--adopt")
+        self.assertRegex(stderr, r"b.json:1: manual: name.*--adopt")
 
         [rejected_item] = self.apply(".", "--strict", codes=[5])["items"]
         self.assertEqual(

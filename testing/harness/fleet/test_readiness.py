@@ -150,7 +150,7 @@ class Readiness(FleetCase):
         )
         cases: dict[str, FaultCase] = {
             **{name: (change, "for: shop.") for name, change in changes.items()},
-            "new token": (new_token, "failing channels: phone"),
+            "new token": (new_token, "phone is untested"),
             "rejected test": (self.with_rejected_test_notification("pager"), "for: shop."),
             "no default": (
                 self.with_edited_resource("channels/hook", default=False),
@@ -158,7 +158,7 @@ class Readiness(FleetCase):
             ),
             "disabled default": (
                 self.with_edited_resource("channels/hook", enabled=False),
-                "Disabled channels: hook",
+                "hook is disabled",
             ),
             "untested second default": (second_default, "itself, blog."),
             "untested channel": (
@@ -176,21 +176,18 @@ class Readiness(FleetCase):
             "heartbeat": (job, "for: extra."),
             "SLO": (slo, "SLO extra"),
             "route": (with_route(), "for: blog, shop."),
-            "route to a disabled channel": (
-                with_route(channels=["paused"]),
-                "Disabled channels: paused",
-            ),
+            "route to a disabled channel": (with_route(channels=["paused"]), "paused is disabled"),
             "night route": (with_route(hours=night), "blog"),
             "warning route": (with_route(match={"severity": ["warning"]}), "blog"),
             "agent route": (with_route(match={"subject": ["agent"]}), "for: route extra."),
             "escalation": (with_route(channels=["hook"], escalate=escalation), "blog"),
             "new sender": (
                 self.after_calling(self.reload_config, {"mail.from": "b@example.com"}),
-                "failing channels: mail",
+                "Channel mail",
             ),
             "stricter egress": (
                 self.after_calling(self.reload_config, {"egress.allow": []}),
-                "failing channels: hook",
+                "hook is untested",
             ),
         }
         self.assert_faults_are_reported(

@@ -246,7 +246,7 @@ class Rotations(ShellCase):
         [item] = [
             item for item in self.api.call("GET", "readiness")["items"] if item["id"] == "channel"
         ]
-        self.assertIn("Untested or failing channels: ben", json.dumps(item))
+        self.assertIn("ben is untested", json.dumps(item))
 
     def test_apply_keeps_the_current_shift(self):
         self.start_with_users()

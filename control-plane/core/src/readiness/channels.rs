@@ -89,18 +89,12 @@ impl AlertRouting<'_> {
                 "Add a channel or run `hyperverge channels edit NAME --default`, then send it a test.",
             );
         }
-        let (unverified, disabled): (Vec<&String>, Vec<&String>) = gaps
-            .channels
-            .into_iter()
-            .partition(|name| self.status(name) == ChannelStatus::Unverified);
-        let mut causes = String::new();
-        for (cause, names) in [("Untested or failing", unverified), ("Disabled", disabled)] {
-            if !names.is_empty() {
-                causes += &format!("{cause} channels: {}. ", format_names(names));
-            }
-        }
+        let causes = gaps.channels.iter().map(|name| match self.status(name) {
+            ChannelStatus::Unverified => format!("{name} is untested or failing"),
+            _ => format!("{name} is disabled"),
+        });
         Assessment::not_ready(
-            format!("{causes}{effect}"),
+            format!("Channel {}. {effect}", format_names(causes)),
             "Make sure that each channel is enabled, and test it: `hyperverge channels test NAME`.",
         )
     }

@@ -104,12 +104,12 @@ impl RegionCoverage {
     fn assess_sites(&self, site_count: usize) -> Assessment {
         let summary = match site_count {
             0 => "No region has an agent online.",
-            1 => "Only 1 independent region is online, so its network problems look like outages.",
+            1 => "Only 1 region has an agent online, so its network problems look like outages.",
             2 => {
-                "Only 2 independent regions are online, so alerts are delayed if one goes offline."
+                "Only 2 regions have an agent online, so alerts are delayed if either goes offline."
             }
             count if self.gaps.is_empty() => {
-                return Assessment::ready(format!("{count} independent regions are online."));
+                return Assessment::ready(format!("{count} regions have an agent online."));
             }
             _ => {
                 return Assessment::not_ready(
@@ -144,7 +144,7 @@ mod tests {
             ("eu=127.0.0.2 us=::1 ap=", "the control plane's host"),
         ] {
             let Assessment { summary, fix } = assess(agents);
-            let expected = format!("connect from {origin}: eu, us. Only 2 independent regions");
+            let expected = format!("connect from {origin}: eu, us. Only 2 regions");
             assert!(fix.is_some() && summary.contains(&expected), "{summary}");
         }
     }
@@ -159,7 +159,7 @@ mod tests {
         ] {
             assert_eq!(
                 assess(agents),
-                Assessment::ready("3 independent regions are online."),
+                Assessment::ready("3 regions have an agent online."),
                 "{agents}"
             );
         }
