@@ -54,16 +54,17 @@ pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 /// Initial reconnect backoff.
 pub const INITIAL_RECONNECT_DELAY: Duration = Duration::from_millis(200);
+/// Maximum reconnect backoff.
+pub const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(15);
+/// A lasting failure to connect is logged once in this many attempts, or about every ten minutes.
+pub const CONNECT_FAILURES_PER_LOG_LINE: u64 = 50;
+
 /// How often the agent measures its CPU usage, to decide which threads run its checks.
 pub const LOAD_SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 /// The percentage of one core above which checks run on the worker threads.
 pub const BUSY_CPU_PERCENT: u32 = 50;
 /// How long checks stay on the worker threads after the agent was last busy.
 pub const BUSY_HOLD_TIME: Duration = Duration::from_secs(2);
-/// Maximum reconnect backoff.
-pub const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(15);
-/// A lasting failure to connect is logged once in this many attempts, or about every ten minutes.
-pub const CONNECT_FAILURES_PER_LOG_LINE: u64 = 50;
 /// Delay before reconnecting after the control plane has rejected this agent.
 pub const REJECTED_RETRY_DELAY: Duration = Duration::from_secs(300);
 

@@ -1,4 +1,5 @@
 //! Flushes all sessions' reports to the database once per second, in a single transaction.
+//! In idle mode, ingest stores a heartbeat with the agent's next batch instead.
 //!
 //! During a large outage a flush can block for seconds, because ingest transactions lock the same
 //! agent rows.
