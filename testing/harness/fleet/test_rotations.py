@@ -138,7 +138,10 @@ class Rotations(ShellCase):
             "the reminder at the end of the override", lambda: len(self.events("ben")) > 1, 150
         )
         self.failing.clear()
-        wait_for("the recovery", lambda: "incident.resolved" in self.events("ben"))
+        wait_for(
+            "both recoveries",
+            lambda: all("incident.resolved" in self.events(name) for name in ("ben", "cy")),
+        )
         self.assertEqual((len(self.events("ben")), len(self.events("cy"))), (3, 2))
 
     def test_next_channel_takes_over_when_a_receiver_is_gone(self):
