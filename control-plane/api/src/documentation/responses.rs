@@ -31,6 +31,8 @@ struct OperationShape {
     requires_auth: bool,
     has_body: bool,
     has_path_id: bool,
+    /// Whether the path accepts a name that several resources can share.
+    has_ambiguous_name: bool,
     has_query: bool,
     has_precondition: bool,
 }
@@ -49,7 +51,7 @@ const SHARED_PROBLEMS: [SharedProblem; 13] = [
         |shape| shape.has_body),
     problem("409", "Conflict", "The request conflicts with the resource's current state. For example, the name is \
          already in use.",
-        |shape| shape.is_write && shape.requires_auth),
+        |shape| (shape.is_write && shape.requires_auth) || shape.has_ambiguous_name),
     problem("412", "PreconditionFailed", "The resource was modified after you fetched it. Fetch it again and retry.",
         |shape| shape.has_precondition),
     problem("413", "TooLarge", "The request body is too large.",
@@ -138,6 +140,7 @@ impl OperationShape {
             requires_auth: operation.security.is_none(),
             has_body: operation.request_body.is_some(),
             has_path_id: path.contains('{'),
+            has_ambiguous_name: path.contains("/maintenance-windows/{"),
             has_query: parameters.iter().any(|(location, _)| **location == ParameterIn::Query),
             has_precondition: has_header("If-Match"),
         }
