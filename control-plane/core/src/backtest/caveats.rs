@@ -69,7 +69,7 @@ pub fn list_caveats(
         ),
     });
     caveats.push("Silences, maintenance windows, dependencies and groups are ignored.".into());
-    caveats.push("Agents appear offline while the control plane was down.".into());
+    caveats.push("If the control plane was down, agents appear offline for that time.".into());
     if stats.undated > 0 {
         caveats
             .push(format!("{} results without a reliable timestamp were excluded.", stats.undated));

@@ -88,7 +88,7 @@ pub(super) async fn validate_rows(
     if let Some(error) = first_error {
         warn!(
             agent = source.agent_id, lane = ?verified.lane, number = verified.number,
-            refused = accepted.rejected, first = %error, "rejected invalid check results"
+            refused = accepted.rejected, first = %error, "discarded check results"
         );
     }
 

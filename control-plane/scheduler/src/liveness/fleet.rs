@@ -50,7 +50,8 @@ pub(super) async fn run_once(
     tx.commit().await?;
 
     for region in newly_offline_regions {
-        warn!(region = %region.region_id, agents = region.agent_count, "a region is offline");
+        let name = context.region_subject(region.region_id).name;
+        warn!(region = name, agents = region.agent_count, "a region is offline");
         EvaluationSummary { opened_scopes: vec![Scope::Regional], ..EvaluationSummary::default() }
             .record_metrics(&shared.metrics);
     }
