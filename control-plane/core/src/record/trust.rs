@@ -249,6 +249,7 @@ impl TargetTimeline {
             single_region: (region_count == 1).then(|| SingleRegionCheck {
                 interval: interval(spec),
                 reason: self.latest_reason.clone(),
+                agent: regions[0].assignment.map(|assignment| assignment.agent_id.clone()),
             }),
         })
     }

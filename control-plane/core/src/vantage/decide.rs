@@ -195,11 +195,12 @@ impl FleetSnapshot {
                 assignments.iter().filter(|entry| entry.assignment.revision == *revision);
             let stale_after = Thresholds::from_spec(spec).stale_after;
             let region_count = self.region_count(spec);
-            let row = assignments.first()?.row.as_ref();
+            let AssignmentState { row, agent_id, .. } = assignments.first()?;
             Some(ObservedTarget {
                 single_region: (region_count == 1).then(|| SingleRegionCheck {
                     interval: TimeDelta::from_std(spec.interval.0),
-                    reason: row.and_then(|row| row.reason.clone()),
+                    reason: row.as_ref().and_then(|row| row.reason.clone()),
+                    agent: Some(agent_id.clone()),
                 }),
                 host: host.clone(),
                 network: self.networks.get(&monitor_id).cloned(),

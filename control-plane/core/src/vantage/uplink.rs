@@ -29,6 +29,9 @@ pub struct SingleRegionCheck {
     pub interval: TimeDelta,
     /// The reason code of the latest check, if it has one.
     pub reason: Option<String>,
+    /// The assigned agent, which identifies the region even if it has no recent check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub agent: Option<String>,
 }
 
 /// What a region's latest checks show about its network.
@@ -56,14 +59,18 @@ impl TrustInput {
             let latest = target.observations.iter().max_by_key(|latest| latest.observed_at);
             let mut observers = target.observations.iter();
             let is_local = observers.any(|observation| agents.contains(&observation.agent));
-            let Some(SingleRegionCheck { interval, reason }) = &target.single_region else {
+            let Some(SingleRegionCheck { interval, reason, agent }) = &target.single_region else {
                 if is_local {
                     return None;
                 }
                 continue;
             };
             let reason = reason.as_deref().unwrap_or_default();
-            if (latest.is_some() && !is_local) || is_inconclusive(reason) {
+            let is_elsewhere = match latest {
+                Some(_) => !is_local,
+                None => agent.as_ref().is_some_and(|agent| !agents.contains(agent)),
+            };
+            if is_elsewhere || is_inconclusive(reason) {
                 continue;
             }
 

@@ -420,15 +420,15 @@ fn single_region_input(reason: &str) -> TrustInput {
     for target in &mut input.targets {
         target.quorum = 1;
         target.observations.truncate(1);
-        target.single_region =
-            Some(SingleRegionCheck { interval: ms(60_000), reason: Some(reason.to_owned()) });
+        set_check(target, 60_000, Some(reason));
     }
     input
 }
 
 fn set_check(target: &mut ObservedTarget, interval_ms: i64, reason: Option<&str>) {
     let reason = reason.map(str::to_owned);
-    target.single_region = Some(SingleRegionCheck { interval: ms(interval_ms), reason });
+    let agent = Some("a".to_owned());
+    target.single_region = Some(SingleRegionCheck { interval: ms(interval_ms), reason, agent });
 }
 
 #[test]
@@ -444,6 +444,15 @@ fn only_region_is_unreliable_once_all_targets_stop_responding() {
     assert_eq!(plan.to_distrust, ["a"]);
     assert_eq!(plan.incidents_to_open[0].subject, SubjectKind::Region);
     assert_eq!(input.fault_start("a", std::iter::empty(), NOW), NOW - ms(36_000));
+}
+
+#[test]
+fn lost_uplink_does_not_wait_for_an_offline_region() {
+    let mut input = single_region_input("timeout_connect");
+    let target = &mut input.targets[9];
+    target.observations.clear();
+    target.single_region.as_mut().unwrap().agent = Some("offline".to_owned());
+    assert_eq!(plan_trust(&input, NOW).to_distrust, ["a"]);
 }
 
 #[test]
