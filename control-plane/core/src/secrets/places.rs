@@ -68,8 +68,8 @@ pub(super) fn visit_sensitive_fields(
     }
 }
 
-/// Visits each string in a JSON object. A string is entirely secret if any enclosing key has a
-/// sensitive name.
+/// Visits each string in a JSON object. A string or number is entirely secret if any enclosing key
+/// has a sensitive name.
 fn visit_json(
     fields: &mut Map<String, Value>,
     prefix: &str,
@@ -81,13 +81,10 @@ fn visit_json(
         let mut stack = vec![(format!("{prefix}.{name}"), value)];
         while let Some((field, value)) = stack.pop() {
             match value {
-                Value::String(text) => {
-                    visitor(
-                        field,
-                        if is_secret { FieldFormat::Secret } else { FieldFormat::Text },
-                        text,
-                    );
+                Value::String(_) | Value::Number(_) if is_secret => {
+                    visit_secret_scalar(field, value, visitor);
                 }
+                Value::String(text) => visitor(field, FieldFormat::Text, text),
                 Value::Object(inner) => visit_json(inner, &field, is_secret, visitor),
                 Value::Array(items) => stack.extend(
                     items
@@ -99,6 +96,24 @@ fn visit_json(
             }
         }
     }
+}
+
+/// Visits a string, or a number as tagged text, so that a restored number is a number again.
+fn visit_secret_scalar(
+    field: String,
+    value: &mut Value,
+    visitor: &mut impl FnMut(String, FieldFormat, &mut String),
+) {
+    const NUMBER_TAG: &str = "\0number:";
+    let mut text = match value.take() {
+        Value::String(text) => text,
+        number => format!("{NUMBER_TAG}{number}"),
+    };
+    visitor(field, FieldFormat::Secret, &mut text);
+    *value = match text.strip_prefix(NUMBER_TAG).map(str::parse) {
+        Some(Ok(number)) => Value::Number(number),
+        _ => Value::String(text),
+    };
 }
 
 fn visit_auth(

@@ -270,12 +270,13 @@ fn legacy_redacted_header_is_restored() {
 
 #[test]
 fn graphql_variables_are_redacted_and_restored() {
-    let variables =
-        json!({ "id": "7", "input": [{ "password": "s3cret" }], "key": "{{secret.A}}" });
+    let input = json!([{ "password": "s3cret" }, { "password": 1234, "max_tokens": 9 }]);
+    let variables = json!({ "id": "7", "input": input, "key": "{{secret.A}}" });
     let stored_spec =
         spec_with(json!({ "http": { "graphql": { "query": "{ a }", "variables": variables } } }));
     let redacted_spec = redact(&stored_spec);
-    let expected = json!({ "id": "7", "input": [{ "password": MARKER }], "key": "{{secret.A}}" });
+    let input = json!([{ "password": MARKER }, { "password": MARKER, "max_tokens": 9 }]);
+    let expected = json!({ "id": "7", "input": input, "key": "{{secret.A}}" });
     assert_eq!(json!(redacted_spec)["http"]["graphql"]["variables"], expected);
     assert_eq!(named::monitor_references(&stored_spec).len(), 1);
     assert_eq!(restore(redacted_spec, Some(&stored_spec)), Ok(stored_spec));
