@@ -335,7 +335,7 @@ pub(crate) fn sanitise_line(text: &str) -> String {
     sanitise_with_limit(text, MAX_MESSAGE_TEXT_CHARS)
 }
 
-fn sanitise_with_limit(text: &str, max_chars: usize) -> String {
+pub(super) fn sanitise_with_limit(text: &str, max_chars: usize) -> String {
     let printable = |c: char| if c.is_control() || is_invisible(c) { ' ' } else { c };
     let truncated: String = text.chars().take(max_chars).map(printable).collect();
     let mut line = truncated.split_whitespace().collect::<Vec<_>>().join(" ");

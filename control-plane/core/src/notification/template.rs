@@ -6,9 +6,9 @@
 
 use super::channels::{format_lists, format_summary, webhook_data};
 use super::headline::{describe_extent, format_downtime};
-use super::limits::MAX_TEMPLATE_CHARS;
+use super::limits::{MAX_RUNBOOK_CHARS, MAX_TEMPLATE_CHARS};
 use super::local_time::localise_text;
-use super::message::{format_start, outage_span, sanitise_line};
+use super::message::{format_start, outage_span, sanitise_line, sanitise_with_limit};
 use super::repeat::find_time_zone;
 use super::{Content, Fact, Notice, NoticeKind, OutgoingMessage, sample};
 use crate::time_text::format_time;
@@ -190,6 +190,9 @@ fn render_text(template: &str, values: &Value) -> String {
             Value::Null => {}
             // `details` is built from lines that are already sanitised, so keep its line breaks.
             Value::String(value) if name.trim() == "details" => text.push_str(value),
+            Value::String(url) if name.trim().ends_with("runbook") => {
+                text.push_str(&sanitise_with_limit(url, MAX_RUNBOOK_CHARS));
+            }
             Value::String(value) => text.push_str(&sanitise_line(value)),
             list @ (Value::Array(_) | Value::Object(_)) => {
                 text.push_str(&sanitise_line(&list.to_string()))
@@ -252,6 +255,15 @@ mod tests {
         assert_eq!(message.headline, "a \"}{{summary}}<b> is down");
         assert_eq!(message.lead, "Seen by eu-west, us-east\nTeam payments");
         assert!(message.facts.is_empty());
+    }
+
+    #[test]
+    fn long_runbook_url_is_not_cut() {
+        let url = format!("https://wiki.example/{}", "a".repeat(500));
+        assert_eq!(
+            render_text("See {{runbook}}", &json!({ "runbook": url })),
+            format!("See {url}")
+        );
     }
 
     #[test]
