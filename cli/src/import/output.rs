@@ -76,6 +76,8 @@ impl OutputFile {
     }
 }
 
+/// Starts the pause reason of a monitor that `--try` paused.
+pub(super) const FAILED_TEST_REASON: &str = "its first check failed";
 /// Ends the pause reason of a monitor whose entry has left the source.
 pub(super) const REMOVED_REASON: &str = "is no longer imported";
 

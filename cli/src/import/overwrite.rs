@@ -1,7 +1,7 @@
 //! Plans the files of an import that has no state file, and so overwrites its earlier output.
 
 use super::locate::FileIndex;
-use super::output::{FileStatus, OutputFile, PAUSE_COMMENT_PREFIX};
+use super::output::{FAILED_TEST_REASON, FileStatus, OutputFile, PAUSE_COMMENT_PREFIX};
 use super::text;
 use crate::print::stderr_line;
 use hyperverge_import::name::UniqueNames;
@@ -85,7 +85,22 @@ fn plan_monitor(
         // With a pause comment, the next import would treat the pause as its own.
         monitor.pause_reasons.clear();
     }
+    if monitor.resource["enabled"] != false
+        && let Some(reason) = failed_test_reason(&path)
+    {
+        monitor.resource["enabled"] = false.into();
+        let file = new_file(monitor, FileStatus::FailedTestRun);
+        return Some(OutputFile { location: Some(path), pause_reason: Some(reason), ..file });
+    }
     Some(OutputFile { location: Some(path), ..new_file(monitor, FileStatus::Existing) })
+}
+
+/// Returns why `--try` paused the monitor, unless the user has resumed it.
+fn failed_test_reason(path: &Path) -> Option<String> {
+    let yaml = read_file(path).ok()?;
+    let reason = yaml.lines().find_map(|line| line.strip_prefix(PAUSE_COMMENT_PREFIX))?;
+    let is_paused = text::parse_resource(&yaml)?["enabled"] == false;
+    (is_paused && reason.starts_with(FAILED_TEST_REASON)).then(|| reason.to_owned())
 }
 
 fn is_paused_by_user(path: &Path) -> bool {

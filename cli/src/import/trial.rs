@@ -1,7 +1,7 @@
 //! Implements `--try`, which runs each new, enabled monitor once and pauses those that fail.
 
 use super::DestinationArgs;
-use super::output::{FileStatus, OutputFile};
+use super::output::{FAILED_TEST_REASON, FileStatus, OutputFile};
 use crate::code::read::{self, Resource};
 use crate::gate;
 use crate::monitors::LabelFilter;
@@ -55,12 +55,12 @@ pub(super) async fn run(
             Some(reason) => {
                 stderr_line(&format!("paused: {}: {reason}", file.name));
                 (file.fields["enabled"], file.status) = (json!(false), FileStatus::FailedTestRun);
-                file.pause_reason = Some(format!("its first check failed: {reason}"));
+                file.pause_reason = Some(format!("{FAILED_TEST_REASON}: {reason}"));
             }
             None if file.status == FileStatus::FailedTestRun => {
                 stderr_line(&format!("resumed: {}", file.name));
                 file.fields.as_object_mut().map(|fields| fields.remove("enabled"));
-                file.status = FileStatus::Existing;
+                (file.status, file.pause_reason) = (FileStatus::Existing, None);
             }
             None => {}
         }

@@ -273,6 +273,20 @@ class ApiFiles(ShellCase):
         self.assertIn("kept paused", stderr)
         self.assertEqual(self.apply_and_get_enabled(), {"blog": False})
 
+    def test_repeated_list_import_resumes_only_after_a_passing_check(self) -> None:
+        self.start_with_cli(("eu",))
+        (self.directory / "a.csv").write_text(f"name,url\nblog,http://{self.target}/blog\n")
+        command = "hyperverge import urls a.csv --into m"
+        self.failing.add("/blog")
+        self.shell(f"{command} --try && {command}")
+        self.assertIn("1 tested, 1 paused", self.shell(f"{command} --try").stderr)
+        self.assertEqual(self.apply_and_get_enabled(), {"blog": False})
+
+        self.failing.clear()
+        self.assertIn("resumed: blog", self.shell(f"{command} --try").stderr)
+        self.assertNotIn("#", (self.directory / "m/blog.yaml").read_text())
+        self.assertEqual(self.apply_and_get_enabled(), {"blog": True})
+
     def test_repeated_import_warns_about_a_combined_flow(self) -> None:
         self.start_with_cli()
         steps = [{"name": name, "method": "POST", "path": f"/{name}"} for name in ("login", "pay")]
