@@ -21,8 +21,9 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
   const { data: seen } = useLoad("/monitors/{id}/regions", { path: { id } }, 10);
   const methodFlag = { GET: "", HEAD: " -I", POST: " -d ''" }[monitor.heartbeat?.methods?.[0] ?? "GET"];
   const curl = `curl -fsS -m 10 -o /dev/null${methodFlag}`;
-  // The job does not wait for us, and its end is reported for as long as we may be away.
-  const jobEnds = `${curl} --retry 10 --retry-connrefused ${data?.url}/$?`;
+  // The job does not wait for us, and its end is reported for as long as we may be away. Without a fixed
+  // delay, curl would soon wait longer than the grace period.
+  const jobEnds = `${curl} --retry 34 --retry-delay 30 --retry-connrefused ${data?.url}/$?`;
   const line = `${monitor.heartbeat?.cron ?? fields(monitor.interval ?? "")} ${curl} ${data?.url}/start; your-command; ${jobEnds}`;
   const zone = monitor.heartbeat?.time_zone ?? "UTC";
   const renew = async (): Promise<void> => {

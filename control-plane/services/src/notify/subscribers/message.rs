@@ -123,7 +123,7 @@ impl SubscriberMessage {
             }),
             subscription: Subscription {
                 footer: format!(
-                    "You received this email because {} was entered on the {title} status page.",
+                    "You received this email because {} was entered on the page \"{title}\".",
                     pending_subscription.address
                 ),
                 unsubscribe_url: None,
