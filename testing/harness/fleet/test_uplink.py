@@ -33,6 +33,6 @@ class Uplink(FleetCase):
                 target=f"http://site-{index}.test:{address[1]}/",
                 network={"addresses": [address[0]]},
                 regions=["us"],
-                interval="5s",
+                interval="30s",
             )
         self.wait_for_notification("us can't reach any of its targets")
