@@ -32,6 +32,12 @@ pub(super) fn api_state(text: &str) -> &str {
     STATE_LABELS.iter().find(|(label, _)| *label == typed).map_or(text, |(_, value)| value)
 }
 
+/// Converts a state's API value to its label.
+fn state_label(state: &str) -> String {
+    let entry = STATE_LABELS.iter().find(|(_, value)| *value == state);
+    entry.map_or(state, |(label, _)| label).to_owned()
+}
+
 const FLAGS: &[Flag] = &[
     Flag::new("page", "PAGE", "Name of the status page").required().only_for(Verb::Create),
     Flag::new("title", "TITLE", "Title of the post").required(),
@@ -56,7 +62,7 @@ impl Resource for StatusPost {
     const PATH: &str = "status-posts";
     const TYPE_NAME: &str = "post";
     const LIST_COMMAND: &str = "status-posts list";
-    const COLUMNS: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS", "QUEUED"];
+    const COLUMNS: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS", "QUEUED", "STATE"];
     const DEFINITION: Definition = Definition {
         verbs: &[
             (Verb::List, "List the posts on all status pages"),
@@ -79,13 +85,15 @@ impl Resource for StatusPost {
     }
 
     fn row(&self) -> Vec<String> {
+        let state = self.updates.last().map(|update| state_label(&update.state.to_string()));
         row![
             self.id,
             self.page,
             self.kind,
             self.title,
             self.starts_at,
-            self.queued_notifications.unwrap_or(0)
+            self.queued_notifications.unwrap_or(0),
+            state.unwrap_or_default()
         ]
     }
 
