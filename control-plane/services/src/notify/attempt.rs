@@ -311,7 +311,7 @@ fn log_result(
             info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
         // Log a lasting failure less and less often. The delivery keeps its latest error.
-        NextStep::RetryAt(_) if delivery.attempts.count_ones() != 1 => {}
+        NextStep::RetryAt(_) if !delivery.attempts.is_power_of_two() => {}
         NextStep::RetryAt(retry_at) => {
             warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = retry_at.saturating_since(now).as_millis(), "notification delivery failed; will retry");
         }
